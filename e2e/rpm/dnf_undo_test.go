@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
 )
 
@@ -139,6 +140,8 @@ command "drop" { run = ["sh", "-c", "/srv/toys/publish `+strings.Join(onlyNew, "
 	applyText(m, `dnf "shop" { version = "2.0" }`+file)
 	m.Holds("/etc/shop/defaults.conf", "golem\n")
 	m.Settled()
+	m.Declare(`dnf "shop" { version = "1.0" }` + file)
+	harness.NewValidator().Fits(t, "plan.schema.json", m.Plan("--json"))
 	wantText(m, applyText(m, `dnf "shop" { version = "1.0" }`+file), "a downgrade", "also downgrades shop-libs")
 	m.Holds("/etc/shop/defaults.conf", "golem\n")
 	wantPackages(m, "shop-1.0:user shop-doc-1.0:weak-dependency shop-libs-1.0:dependency")
