@@ -14,7 +14,7 @@ var firstShop = []string{"shop-1.0", "shop-libs-1.0", "shop-doc-1.0"}
 // serveRepositoryByHTTP makes dnf download the toys, as from a mirror.
 func serveRepositoryByHTTP(m *machine.Machine) {
 	m.T.Helper()
-	m.Sh(`systemd-run --quiet python3 -m http.server --bind 127.0.0.1 --directory /srv 8000
+	m.Sh(`systemd-run --quiet --collect --unit=toy-mirror python3 -m http.server --bind 127.0.0.1 --directory /srv 8000
 sed -i 's|file:///srv/repo|http://127.0.0.1:8000/repo|' /etc/yum.repos.d/toys.repo`)
 	m.Until("the mirror answers", func() bool { return m.Run("bash", "-c", ": </dev/tcp/127.0.0.1/8000").Code == 0 })
 }
@@ -32,10 +32,10 @@ func wantNoText(m *machine.Machine, output, part string) {
 	}
 }
 
-// wantPackages wants exactly these packages besides toy-release, like "shop-1.0:user", sorted. It asks dnf for the reasons.
+// wantPackages wants exactly these toys besides toy-release, like "shop-1.0:user", sorted. It asks dnf for the reasons.
 func wantPackages(m *machine.Machine, want string) {
 	m.T.Helper()
-	listed := m.Must("dnf", "-q", "--disablerepo=*", "repoquery", "--installed", "--qf", "%{name}-%{evr}:%{reason}")
+	listed := m.Sh(`dnf -q --disablerepo='*' repoquery --installed --qf '%{name}-%{evr}:%{reason}' $(rpm -qp --nosignature --qf '%{NAME}\n' /srv/rpms/*.rpm)`)
 	all := slices.DeleteFunc(strings.Fields(strings.ReplaceAll(listed, "-1.el9", "")), func(p string) bool { return strings.HasPrefix(p, "toy-release") })
 	if got := strings.Join(slices.Sorted(slices.Values(all)), " "); got != want {
 		m.T.Fatalf("the packages are\n  %s\nand not\n  %s", got, want)

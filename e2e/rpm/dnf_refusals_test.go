@@ -43,7 +43,8 @@ func TestBadInputForDnfStopsOnlyItsLeafWithTheNextStep(t *testing.T) {
 	stops("obsoletes", `dnf "newtool" {}`, "dnf would remove oldtool", `dnf "oldtool" { ensure = "absent" }`)
 	stops("downgrade", `dnf "legacy" {}`, "dnf would downgrade epochy from 1:1.0-1.el9 to 2.0-1.el9")
 	stops("dependant", `dnf "shop" { ensure = "absent" }`, "addon needs it", `dnf "addon" { ensure = "absent" }`)
-	stops("protected", `dnf "toy-release" { ensure = "absent" }`, "dnf protects it")
+	protected := m.Sh("if rpm -q --quiet toy-release; then printf toy-release; else printf dnf; fi") // the latter on a real Enterprise Linux
+	stops("protected", `dnf "`+protected+`" { ensure = "absent" }`, "dnf protects it")
 	stops("unsigned", `dnf "unsigned" {}`, "is not signed", "get a signed package")
 	stops("post", `dnf "badpost" {}`, "POSTIN scriptlet", "%post(badpost-1.0-1.el9.noarch) scriptlet failed")
 	stops("pre", `dnf "badpre" {}`, "PREIN scriptlet")

@@ -12,23 +12,30 @@ import (
 // isThrowAway reports whether the tests may use the machine that they run on as their rpm host. make test-rhel says so.
 var isThrowAway = os.Getenv("GOLEM_THROW_AWAY") == "yes"
 
-// setUpThrowAway installs the golem in $0, and builds the toys once.
+// setUpThrowAway installs the golem in $0, and builds the toys once. It saves the files that stories replace.
 const setUpThrowAway = `install -m 755 "$0" /usr/local/bin/golem
-[ ! -e /etc/yum.repos.d/toys.repo ] || exit 0
+[ ! -e /srv/toys/found.tar ] || exit 0
+dnf -q versionlock list || dnf -y install 'dnf-command(versionlock)'
 for program in rpmbuild rpmsign createrepo_c gpg firewall-cmd sudo ssh; do
 	command -v $program || dnf -y install /usr/bin/$program
 done
 rm -rf /srv/toys/gnupg
-bash -e /srv/toys/toys.sh`
+bash -e /srv/toys/toys.sh
+tar -cf /srv/toys/found.tar /srv/rpms /usr/bin/dnf /etc/yum.repos.d/toys.repo ` + ToyKey
 
-// resetThrowAway removes the journal, the scroll and the toys that a story has left.
-const resetThrowAway = `rm -rf /var/lib/golem /root/site /run/slow /run/slow.began /run/refuse
+// resetThrowAway removes the journal, the scroll, the toys and all else that a story may have left.
+const resetThrowAway = `rm -rf /var/lib/golem /root/site /run/slow /run/slow.began /run/refuse /srv/site /srv/more /etc/other /etc/yum.repos.d/dead.repo
+systemctl stop toy-mirror.service || true
 systemctl disable --now shop.service || true
 toys=$(rpm -qp --nosignature --qf '%{NAME}\n' /srv/rpms/*.rpm | grep -vx toy-release)
 installed=$(rpm -qa $toys; rpm -qa gpg-pubkey --qf '%{NAME}-%{EVR} %{SUMMARY}\n' | awk '/toys@/ { print $1 }')
 [ -z "$installed" ] || rpm -e --nodeps --noscripts $installed
-rm -rf /etc/shop /var/lib/shop
+rm -rf /etc/shop /var/lib/shop /usr/share/toys /srv/rpms
+tar -C / -xf /srv/toys/found.tar
+! cmp -s /bin/true /usr/bin/dnf5 || rm /usr/bin/dnf5
+dnf -q --disablerepo='*' versionlock clear
 ! getent passwd shop || userdel --force shop
+! getent passwd reader || userdel --force --remove reader
 systemctl daemon-reload
 /srv/toys/publish`
 
