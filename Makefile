@@ -191,8 +191,11 @@ search: tools build ## the laws with new seeds, FOR some time; no gate
 MUTATED := ./plan ./apply ./state ./reconcilers/paths/... ./reconcilers/units ./commands/internal/rollout
 MUTANTS := 40
 
+# The nearest and quickest tests come first. Those of scrolls stand below MUTATED.
+mutants: PKG := ./state/... ./commands/internal/rollout ./reconcilers/paths/... ./reconcilers/units/... ./plan/... ./apply/... \
+	./reconcilers/... ./commands/... ./internal/... ./e2e/... ./docs/... .
 mutants: ## draw MUTANTS small changes to MUTATED by GOLEM_SEED, and list those that make test does not notice; no gate
-	@GOLEM_HOSTS= GOLEM_SEED= $(GO) run ./e2e/internal/mutants -n $(MUTANTS) -seed $(or $(GOLEM_SEED),1) -only '$(ONLY)' -in '$(MUTATED)' $(PKG) -- -ldflags="$(STRIP)" $(PLAIN) $(ROOMY)
+	@GOLEM_HOSTS= GOLEM_SEED= $(GO) run ./e2e/internal/mutants -n $(MUTANTS) -seed $(or $(GOLEM_SEED),1) -only '$(ONLY)' -run '$(value RUN)' -in '$(MUTATED)' $(PKG) -- -ldflags="$(STRIP)" $(PLAIN) $(ROOMY)
 
 PARTS := site large upgrades programs compose packages failures servers examples chores sandbox qemu selinux debian11 debian13 debian12to13 ubuntu testing
 

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,36 +16,40 @@ import (
 const (
 	switchName = "mutantIsOn"
 	// The switches use files, because the tests start golem with a bare environment, and as other users.
-	activeFile  = "active"  // has the number of the mutant that is on, or 0
+	activeFile  = "active"  // has the numbers of the mutants that are on, each between spaces
 	reachedFile = "reached" // each process appends the numbers of the mutants that it reaches
+	testsTmp    = "t"       // the tests' TMPDIR; short, because the path of a socket is limited
 )
 
-// switchSource is added to each mutated package. It takes the package's name, switchName, and the paths of the two files.
+// switchSource is added to each mutated package. It takes the package's name, switchName, the paths of the two files, and the
+// number of mutants.
 const switchSource = `package %s
 
 import (
 	mutantFmt "fmt"
 	mutantOS "os"
-	mutantSync "sync"
+	mutantStrings "strings"
+	mutantAtomic "sync/atomic"
 )
 
-var mutantsReached mutantSync.Map
+var mutantsReached [%[5]d + 1]mutantAtomic.Bool
 
-var mutantActive = func() (number int) {
+var mutantsActive = func() (active [%[5]d + 1]bool) {
 	text, _ := mutantOS.ReadFile(%[3]q)
-	mutantFmt.Sscan(string(text), &number)
-	return number
+	for number := range active {
+		active[number] = mutantStrings.Contains(string(text), mutantFmt.Sprintf(" %%d ", number))
+	}
+	return active
 }()
 
 func %[2]s(number int) bool {
-	if _, isKnown := mutantsReached.Load(number); !isKnown {
-		mutantsReached.Store(number, true)
+	if !mutantsReached[number].Swap(true) {
 		if f, err := mutantOS.OpenFile(%[4]q, mutantOS.O_WRONLY|mutantOS.O_APPEND, 0); err == nil {
 			mutantFmt.Fprintln(f, number)
 			f.Close()
 		}
 	}
-	return number == mutantActive
+	return mutantsActive[number]
 }
 `
 
@@ -55,16 +60,16 @@ type build struct {
 	tmp string
 }
 
-// A suite is the compiled tests of one package.
-type suite struct{ path, dir, binary string }
-
+// newBuild uses the same directory for each run in a checkout. Its path is compiled in, so another path would miss the build cache.
 func newBuild(j job, mutants []mutant) (*build, error) {
-	tmp, err := os.MkdirTemp("", "golem-mutants-")
-	if err != nil {
-		return nil, err
+	b := &build{j, filepath.Join(os.TempDir(), fmt.Sprintf("mutants-%x", crc32.ChecksumIEEE([]byte(j.dir))))}
+	if err := os.Mkdir(b.tmp, 0o755); err != nil {
+		return nil, fmt.Errorf("%w\nhint: if no other run uses this checkout, remove that directory", err)
 	}
-	b := &build{j, tmp}
-	err = errors.Join(os.Chmod(tmp, 0o755), b.writeOverlay(mutants), b.switchOn(0), os.Chmod(b.path(reachedFile), 0o666))
+	err := errors.Join(
+		os.Chmod(b.tmp, 0o755), b.writeOverlay(mutants), b.switchOn(nil), os.Chmod(b.path(reachedFile), 0o666),
+		os.Mkdir(b.path(testsTmp), 0o755), os.Chmod(b.path(testsTmp), 0o777|os.ModeSticky),
+	)
 	if err != nil {
 		return nil, errors.Join(err, b.remove())
 	}
@@ -75,9 +80,20 @@ func (b *build) path(name string) string { return filepath.Join(b.tmp, name) }
 
 func (b *build) remove() error { return os.RemoveAll(b.tmp) }
 
-// switchOn selects the mutant for the processes that start from now on, and forgets which mutants were reached.
-func (b *build) switchOn(number int) error {
-	return errors.Join(os.WriteFile(b.path(activeFile), fmt.Append(nil, number), 0o644), os.WriteFile(b.path(reachedFile), nil, 0o644))
+// switchOn selects the mutants for the processes that start from now on, and forgets which mutants were reached.
+func (b *build) switchOn(mutants []mutant) error {
+	var numbers []byte
+	for _, m := range mutants {
+		numbers = fmt.Appendf(numbers, " %d ", m.number)
+	}
+	return errors.Join(os.WriteFile(b.path(activeFile), numbers, 0o644), os.WriteFile(b.path(reachedFile), nil, 0o644))
+}
+
+// reachedOf returns those of the mutants that a process has reached since switchOn.
+func (b *build) reachedOf(mutants []mutant) ([]mutant, error) {
+	text, err := os.ReadFile(b.path(reachedFile))
+	numbers := strings.Fields(string(text))
+	return slices.DeleteFunc(slices.Clone(mutants), func(m mutant) bool { return !m.isAmong(numbers) }), err
 }
 
 // writeOverlay writes the changed sources, and the file that tells the go command of them.
@@ -93,7 +109,8 @@ func (b *build) writeOverlay(mutants []mutant) error {
 			sources[m.file] = string(text)
 		}
 		sources[m.file] = sources[m.file][:m.start] + m.switched() + sources[m.file][m.end:]
-		sources[filepath.Join(filepath.Dir(m.file), "mutant_switch.go")] = fmt.Sprintf(switchSource, m.pkg, switchName, b.path(activeFile), b.path(reachedFile))
+		switches := fmt.Sprintf(switchSource, m.pkg, switchName, b.path(activeFile), b.path(reachedFile), len(mutants))
+		sources[filepath.Join(filepath.Dir(m.file), "mutant_switch.go")] = switches
 	}
 	replace := map[string]string{}
 	for file, text := range sources {
@@ -106,25 +123,10 @@ func (b *build) writeOverlay(mutants []mutant) error {
 	return errors.Join(err, os.WriteFile(b.path("overlay.json"), overlay, 0o644))
 }
 
-// compile builds golem and the tests.
-func (b *build) compile(ctx context.Context) (suites []suite, _ error) {
-	flags := append([]string{"-overlay=" + b.path("overlay.json")}, b.flags...)
-	if _, err := b.goCommand(ctx, slices.Concat([]string{"build", "-o", b.path("golem")}, flags, []string{"."})...); err != nil {
-		return nil, err
-	}
-	packages, err := b.goList(ctx, "{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.Dir}}{{end}}", b.tested)
-	if err != nil {
-		return nil, err
-	}
-	for i, line := range packages {
-		s := suite{binary: b.path(fmt.Sprint(i, ".test"))}
-		s.path, s.dir, _ = strings.Cut(line, " ")
-		if _, err := b.goCommand(ctx, slices.Concat([]string{"test", "-c", "-vet=off", "-o", s.binary}, flags, []string{s.path})...); err != nil {
-			return nil, err
-		}
-		suites = append(suites, s)
-	}
-	return suites, nil
+// compile builds a package with the mutants, by a go command like "build", as the file name.
+func (b *build) compile(ctx context.Context, name, pkg string, command ...string) error {
+	_, err := b.goCommand(ctx, slices.Concat(command, []string{"-o", b.path(name), "-overlay=" + b.path("overlay.json")}, b.flags, []string{pkg})...)
+	return err
 }
 
 // goList returns the lines that a template of go list gives for some packages.

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -42,10 +43,14 @@ func (m mutant) overlaps(other mutant) bool {
 	return m.file == other.file && m.start < other.end && other.start < m.end
 }
 
-// describe returns the mutant's place below dir, and its change.
+func (m mutant) isAmong(numbers []string) bool {
+	return slices.Contains(numbers, strconv.Itoa(m.number))
+}
+
+// describe returns the mutant's number, its place below dir, and its change.
 func (m mutant) describe(dir string) string {
 	oneLine := func(text string) string { return strings.Join(strings.Fields(text), " ") }
-	place := fmt.Sprintf("%s:%d", strings.TrimPrefix(m.file, dir+string(filepath.Separator)), m.line)
+	place := fmt.Sprintf("%4d  %s:%d", m.number, strings.TrimPrefix(m.file, dir+string(filepath.Separator)), m.line)
 	if m.changed == "" {
 		return fmt.Sprintf("%s\n      without: %s", place, oneLine(m.original))
 	}

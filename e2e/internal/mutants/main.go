@@ -1,9 +1,12 @@
 // Mutants draws small changes to golem's source, runs the tests that reach each, and lists the changes that no test notices.
 //
-//	mutants [-n COUNT] [-seed NUMBER] [-only 3,17] -in PATTERNS TESTED-PACKAGE... [-- FLAGS OF THE BUILD]
+//	mutants [-n COUNT] [-seed NUMBER] [-only 3,17] [-run REGEXP] -in PATTERNS TESTED-PACKAGE... [-- FLAGS OF THE BUILD]
 //
 // All mutants are compiled at once, each behind a switch, so that the tests are built only once. The usual tools build them for
 // each mutant, which takes minutes here, and run only the changed package's own tests.
+//
+// The tests also run only once, with all mutants on that no test has caught yet. Only a test that fails is repeated, to find the
+// mutants that fail it alone. So one mutant can hide another, which is then listed as a survivor; -only tries it alone.
 package main
 
 import (
@@ -14,13 +17,15 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"path/filepath"
+	"regexp"
 	"slices"
-	"strconv"
 	"strings"
+	"syscall"
 )
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := run(ctx, ".", os.Args[1:], os.Stdout)
 	stop()
 	if err != nil {
@@ -31,16 +36,21 @@ func main() {
 
 // A job holds the command line.
 type job struct {
-	dir             string // where the go command runs
+	dir             string // where the go command runs; absolute
 	count           int
 	seed            uint64
-	only            []string // the numbers of the mutants to try; none means all
-	mutated, tested []string // patterns of packages
-	flags           []string // of the build
+	only            []string       // the numbers of the mutants to try; none means all
+	tests           *regexp.Regexp // selects the test functions
+	mutated, tested []string       // patterns of packages
+	flags           []string       // of the build
 }
 
 func parseJob(dir string, args []string) (job, error) {
-	j := job{dir: dir}
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return job{}, err
+	}
+	j := job{dir: dir, tests: regexp.MustCompile("")}
 	if at := slices.Index(args, "--"); at >= 0 {
 		args, j.flags = args[:at], args[at+1:]
 	}
@@ -49,7 +59,8 @@ func parseJob(dir string, args []string) (job, error) {
 	set.Uint64Var(&j.seed, "seed", 1, "the same `seed` draws the same mutants from the same source")
 	only := set.String("only", "", "try only the mutants with these `numbers`")
 	mutated := set.String("in", "", "draw from the packages with these `patterns`")
-	err := set.Parse(args)
+	set.TextVar(j.tests, "run", j.tests, "run only the test functions that match this `regexp`")
+	err = set.Parse(args)
 	j.only, j.mutated, j.tested = strings.Fields(strings.ReplaceAll(*only, ",", " ")), strings.Fields(*mutated), set.Args()
 	if err == nil && (len(j.mutated) == 0 || len(j.tested) == 0) {
 		err = errors.New("name the packages to change after -in, and then the packages to test")
@@ -71,17 +82,14 @@ func run(ctx context.Context, dir string, args []string, out io.Writer) (err err
 		return err
 	}
 	defer func() { err = errors.Join(err, b.remove()) }()
-	fmt.Fprintf(out, "Building the tests with %d mutants of the seed %d.\n", len(mutants), j.seed)
-	suites, err := b.compile(ctx)
-	if err != nil {
-		return err
+	t := &trial{build: b, out: out, reachedBy: map[int][]string{}}
+	for _, m := range mutants {
+		if len(j.only) == 0 || m.isAmong(j.only) {
+			t.alive = append(t.alive, m)
+		}
 	}
-	fmt.Fprintf(out, "Running each test of %d packages alone, to see which mutants it reaches.\n", len(suites))
-	t := &trial{build: b, out: out, reached: map[int][]*test{}}
-	if err := t.survey(ctx, suites); err != nil {
-		return err
+	if len(t.alive) < len(j.only) {
+		return fmt.Errorf("select the mutants %s: the numbers go from 1 to %d", strings.Join(j.only, ","), len(mutants))
 	}
-	return t.judge(ctx, slices.DeleteFunc(mutants, func(m mutant) bool {
-		return len(j.only) > 0 && !slices.Contains(j.only, strconv.Itoa(m.number))
-	}))
+	return t.run(ctx)
 }

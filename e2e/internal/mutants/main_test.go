@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// shop is a module with three possible mutants: its test catches the first, reaches the second, and does not reach the third.
+// shop is a module with four possible mutants. Its tests fail with the first, reach the second, crash with the third, and do not
+// reach the fourth.
 var shop = map[string]string{
 	"go.mod": "module shop\n",
 	"main.go": `package main
@@ -16,6 +17,12 @@ var shop = map[string]string{
 func isOpen(lit, unlocked bool) bool { return lit && unlocked }
 
 func isAdult(age int) bool { return age >= 18 }
+
+func count(stock map[string]int) int {
+	stock = map[string]int{}
+	stock["tea"]++
+	return len(stock)
+}
 
 func main() {
 	println("hello")
@@ -32,6 +39,10 @@ func TestShop(t *testing.T) {
 }
 
 func TestBroken(t *testing.T) { isAdult(1); t.Fail() }
+
+func TestCrash(t *testing.T) { go func() { count(nil); close(counted) }(); <-counted }
+
+var counted = make(chan bool)
 `,
 }
 
@@ -47,11 +58,12 @@ func TestOnlyAMutantThatFailsAPassingTestIsCaught(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
-		`shop TestBroken fails without a mutant`,
-		`is caught by shop TestShop`,
-		`survives 1 tests: main.go:5\s+was: age >= 18\s+now: \(age\) > \(18\)`,
-		`survives 0 tests: main.go:8\s+without: println\("hello"\)`,
-		`The tests catch 1 of 3 mutants`,
+		`TestBroken fails without a mutant`,
+		`is caught: TestShop fails`,
+		`is caught: TestCrash fails`,
+		`main.go:5\s+was: age >= 18\s+now: \(age\) > \(18\)\s+reached by: shop`,
+		`main.go:14\s+without: println\("hello"\)\s+reached by: no test`,
+		`The tests catch 2 of 4 mutants`,
 	} {
 		if !regexp.MustCompile(want).MatchString(out.String()) {
 			t.Errorf("%q is not in:\n%s", want, &out)

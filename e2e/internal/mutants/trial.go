@@ -1,139 +1,161 @@
 package main
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
-	"syscall"
 	"time"
 )
 
-// A test is a test function that passes without a mutant.
-type test struct {
-	suite suite
-	name  string
-	took  time.Duration
-}
+const (
+	// A suite that is silent for this long is ended, and its running tests are examined. So a short time loses no result.
+	suitePatience = 2 * time.Minute
+	// A test without a mutant has the time of make test.
+	plainPatience = 30 * time.Minute
+)
 
 // A trial runs the tests of a build, one process at a time.
 type trial struct {
 	*build
-	out     io.Writer
-	reached map[int][]*test // by the mutant's number
+	out       io.Writer
+	alive     []mutant         // no test has caught these yet
+	reachedBy map[int][]string // the packages whose tests reach a mutant, by its number
 }
 
-// survey runs each test without a mutant, and notes the mutants that it reaches.
-func (t *trial) survey(ctx context.Context, suites []suite) error {
-	for _, s := range suites {
-		listed, err := t.execute(ctx, s, time.Minute, "-test.list=^(Test|Fuzz|Example)")
-		if err != nil {
-			return fmt.Errorf("list the tests of %s: %w\n%s", s.path, err, listed)
-		}
-		for _, name := range strings.Fields(listed) {
-			if err := t.surveyTest(ctx, &test{suite: s, name: name}); err != nil {
-				return err
-			}
-		}
+// run tries the packages in the order of the command line. It lists the living mutants also if it ends early.
+func (t *trial) run(ctx context.Context) error {
+	tried := len(t.alive)
+	for _, m := range t.alive {
+		fmt.Fprintln(t.out, m.describe(t.dir))
 	}
-	return nil
-}
-
-func (t *trial) surveyTest(ctx context.Context, one *test) error {
-	if err := t.switchOn(0); err != nil {
+	fmt.Fprintf(t.out, "Building golem with these mutants of the seed %d.\n", t.seed)
+	if err := t.compile(ctx, "golem", ".", "build"); err != nil {
 		return err
 	}
-	began := time.Now()
-	if _, err := t.execute(ctx, one.suite, 30*time.Minute, "-test.run=^"+one.name+"$"); err != nil {
-		fmt.Fprintf(t.out, "%s %s fails without a mutant, and is left out: %v\n", one.suite.path, one.name, err)
-		return ctx.Err()
+	packages, err := t.goList(ctx, "{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.Dir}}{{end}}", t.tested)
+	for i := 0; i < len(packages) && len(t.alive) > 0 && err == nil; i++ {
+		s := suite{build: t.build}
+		s.pkg, s.pkgDir, _ = strings.Cut(packages[i], " ")
+		fmt.Fprintf(t.out, "Package %d of %d, with %d mutants left: %s\n", i+1, len(packages), len(t.alive), s.pkg)
+		err = t.runSuite(ctx, s)
 	}
-	one.took = time.Since(began)
-	numbers, err := os.ReadFile(t.path(reachedFile))
+	heading := "Survivors:"
+	if err != nil {
+		heading = "Not caught when the run ended early:"
+	}
+	fmt.Fprintf(t.out, "\n%s\n", heading)
+	for _, m := range t.alive {
+		fmt.Fprintf(t.out, "%s\n      reached by: %s\n", m.describe(t.dir), someOf(t.reachedBy[m.number]))
+	}
+	if err == nil {
+		fmt.Fprintf(t.out, "The tests catch %d of %d mutants.\n", tried-len(t.alive), tried)
+	}
+	return err
+}
+
+func someOf(packages []string) string {
+	const shown = 3
+	switch {
+	case len(packages) == 0:
+		return "no test"
+	case len(packages) > shown:
+		return fmt.Sprintf("%s and %d more", strings.Join(packages[:shown], ", "), len(packages)-shown)
+	}
+	return strings.Join(packages, ", ")
+}
+
+// runSuite runs a package's tests with all living mutants on. After a failure, it goes on with the tests that have not passed.
+func (t *trial) runSuite(ctx context.Context, s suite) error {
+	pending, err := s.prepare(ctx)
 	if err != nil {
 		return err
 	}
-	for _, word := range slices.Compact(slices.Sorted(strings.FieldsSeq(string(numbers)))) {
-		number, err := strconv.Atoi(word)
-		if err != nil {
-			return fmt.Errorf("read the mutants that %s reached: %w", one.name, err)
-		}
-		t.reached[number] = append(t.reached[number], one)
-	}
-	return nil
-}
-
-// judge tries each mutant, and prints its result. The survivors come again at the end, with their changes.
-func (t *trial) judge(ctx context.Context, mutants []mutant) error {
-	dir, err := filepath.Abs(t.dir)
-	if err != nil {
-		return err
-	}
-	var survivors []string
-	for _, m := range mutants {
-		catcher, err := t.catcherOf(ctx, m)
+	for len(pending) > 0 && len(t.alive) > 0 {
+		o, err := s.execute(ctx, pending, t.alive, suitePatience)
 		if err != nil {
 			return err
 		}
-		if catcher != "" {
-			fmt.Fprintf(t.out, "%4d  is caught by %s\n", m.number, catcher)
-			continue
+		if _, err := t.noteReached(s); err != nil || o.ok {
+			return err
 		}
-		survivors = append(survivors, fmt.Sprintf("%4d  survives %d tests: %s\n", m.number, len(t.reached[m.number]), m.describe(dir)))
-		fmt.Fprintf(t.out, "%s", survivors[len(survivors)-1])
+		suspects := o.running
+		if len(suspects) == 0 { // the process has failed outside a test
+			suspects, o.passed = pending[:1], nil
+		}
+		for _, test := range suspects {
+			if err := t.examine(ctx, s, test); err != nil {
+				return err
+			}
+		}
+		done := slices.Concat(suspects, o.passed)
+		pending = slices.DeleteFunc(pending, func(test string) bool { return slices.Contains(done, test) })
 	}
-	fmt.Fprintf(t.out, "\n%sThe tests catch %d of %d mutants.\n", strings.Join(survivors, ""), len(mutants)-len(survivors), len(mutants))
 	return nil
 }
 
-var failedTest = regexp.MustCompile(`(?m)^--- FAIL: (\S+)`)
-
-// catcherOf returns the first test that fails with a mutant, or "". It begins with the package whose tests are the quickest.
-func (t *trial) catcherOf(ctx context.Context, m mutant) (string, error) {
-	names, took := map[suite][]string{}, map[suite]time.Duration{}
-	for _, one := range t.reached[m.number] {
-		names[one.suite] = append(names[one.suite], one.name)
-		took[one.suite] += one.took
-	}
-	if err := t.switchOn(m.number); err != nil {
-		return "", err
-	}
-	for _, s := range slices.SortedFunc(maps.Keys(names), func(a, b suite) int { return cmp.Compare(took[a], took[b]) }) {
-		output, err := t.execute(ctx, s, 30*time.Second+3*took[s], "-test.failfast", "-test.run=^("+strings.Join(names[s], "|")+")$")
-		switch failed := failedTest.FindStringSubmatch(output); {
-		case ctx.Err() != nil:
-			return "", ctx.Err()
-		case failed != nil:
-			return s.path + " " + failed[1], nil
-		case err != nil:
-			return s.path + ", which crashes or hangs", nil
+// noteReached returns the living mutants that the suite's last process has reached.
+func (t *trial) noteReached(s suite) ([]mutant, error) {
+	reached, err := t.reachedOf(t.alive)
+	for _, m := range reached {
+		if !slices.Contains(t.reachedBy[m.number], s.pkg) {
+			t.reachedBy[m.number] = append(t.reachedBy[m.number], s.pkg)
 		}
 	}
-	return "", nil
+	return reached, err
 }
 
-// execute runs a suite's binary, and then ends the processes that it has left.
-func (t *trial) execute(ctx context.Context, s suite, limit time.Duration, args ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, s.binary, args...)
-	cmd.Dir, cmd.Env = s.dir, append(os.Environ(), "GOLEM_BINARY="+t.path("golem"))
-	cmd.SysProcAttr, cmd.WaitDelay = &syscall.SysProcAttr{Setpgid: true}, time.Second
-	output, err := cmd.CombinedOutput()
-	if cmd.Process != nil {
-		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // fails if no process is left
+// examine finds the mutants that fail a test alone.
+func (t *trial) examine(ctx context.Context, s suite, test string) error {
+	plain, err := s.execute(ctx, []string{test}, nil, plainPatience)
+	if err != nil {
+		return err
 	}
-	if errors.Is(err, exec.ErrWaitDelay) { // the tests themselves have passed
-		err = nil
+	if !plain.ok {
+		fmt.Fprintf(t.out, "      %s fails without a mutant, and is left out\n", test)
+		return nil
 	}
-	return string(output), err
+	reached, err := t.noteReached(s)
+	if err != nil {
+		return err
+	}
+	return t.bisect(ctx, s, test, reached, 3*time.Second+4*plain.took)
+}
+
+// bisect halves the suspects until the test passes, or one mutant is left.
+func (t *trial) bisect(ctx context.Context, s suite, test string, suspects []mutant, patience time.Duration) error {
+	if len(suspects) == 0 {
+		return nil
+	}
+	if o, err := s.execute(ctx, []string{test}, suspects, patience); err != nil || o.ok {
+		return err
+	}
+	if len(suspects) == 1 {
+		return t.confirm(ctx, s, test, suspects[0], patience)
+	}
+	half := len(suspects) / 2
+	if err := t.bisect(ctx, s, test, suspects[:half], patience); err != nil {
+		return err
+	}
+	return t.bisect(ctx, s, test, suspects[half:], patience)
+}
+
+// confirm counts a mutant as caught if the test fails a second time. A busy machine must not look like a hang, so the test gets
+// more time, and after a hang it must pass in a fraction of that time without the mutant.
+func (t *trial) confirm(ctx context.Context, s suite, test string, m mutant, patience time.Duration) error {
+	o, err := s.execute(ctx, []string{test}, []mutant{m}, 4*patience)
+	if err != nil || o.ok {
+		return err
+	}
+	verb := "fails"
+	if o.hung {
+		if plain, err := s.execute(ctx, []string{test}, nil, patience); err != nil || !plain.ok {
+			return err
+		}
+		verb = "hangs"
+	}
+	fmt.Fprintf(t.out, "%4d  is caught: %s %s\n", m.number, test, verb)
+	t.alive = slices.DeleteFunc(t.alive, func(other mutant) bool { return other == m })
+	return nil
 }
