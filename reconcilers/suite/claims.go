@@ -3,15 +3,20 @@ package suite
 import (
 	"context"
 	"fmt"
-	"maps"
+	"os"
+	"path"
 	"slices"
+	"strings"
 
 	"golem/internal/traits"
+	"golem/reconcilers/host"
 	"golem/reconcilers/internal/claims"
+	"golem/state"
 )
 
-// checkClaims fails if a step writes a file that port.Kind.Writes names, and the kind's claims lack that file. It skips a kind
-// without claims, which fails in reconcilers/traits_test.go.
+// checkClaims fails if a step changes a path of its own, and the kind's claims lack that change. A kind's own paths are those of
+// port.Kind.Writes, and its resource with all files beneath. The law skips a kind without claims, which fails in
+// reconcilers/traits_test.go.
 func checkClaims(b *Bench) error {
 	if !traits.Of(b.Kind.Name).Claims.IsStated() {
 		b.Logf("the law does not apply: the kind %s has no claims in its traits", b.Kind.Name)
@@ -19,19 +24,61 @@ func checkClaims(b *Bench) error {
 	}
 	a := &audit{Bench: b}
 	before, turn := a.files(), b.Turn(nil, false)
+	existed := b.hasPath(turn.Resource)
 	b.Enact(turn)
-	after := a.files()
-	if maps.Equal(before, after) {
-		return nil
-	}
 	claimed := claims.Set{}
-	if err := claims.AddRecord(context.Background(), claimed, b.World.Host, turn.Step.After); err != nil || b.Kind.Writes == nil {
+	if err := claims.AddRecord(context.Background(), claimed, b.World.Host, turn.Step.After); err != nil {
 		return err
 	}
+	lacks := func(verb, file, claim string) error {
+		return fmt.Errorf("%s %s %s, but does not claim %s: set Claims in the kind's traits.go", b.Glyph.Key, verb, file, claim)
+	}
+	var whole []string
+	if b.Kind.Writes != nil {
+		whole = b.Kind.Writes(b.Glyph)
+	}
+	after := a.files()
 	for file, text := range after {
-		if text != before[file] && slices.Contains(b.Kind.Writes(b.Glyph), file) && !claimed[file].Content {
-			return fmt.Errorf("%s writes %s whole, but does not claim its content: set Claims.Writes in the kind's traits.go", b.Glyph.Key, file)
+		old, wasThere := before[file]
+		isInTree := host.Beneath(file, turn.Resource) && !strings.Contains(file, "/.git/") // git keeps that folder itself
+		switch c := claimed[file]; {
+		case wasThere && text == old:
+		case (isInTree || slices.Contains(whole, file)) && !c.Content:
+			return lacks("writes", file, "its content")
+		case file != turn.Resource, c.Content:
+		case wasThere && !c.Lines:
+			return lacks("changes", file, "its content or its lines")
+		case text != "" && b.dropsAForeignLine(turn.Step.After, text):
+			return lacks("keeps other lines out of", file, "its content")
 		}
 	}
+	if traits.Of(b.Kind.Name).Claims.Resource == nil {
+		return nil
+	}
+	_, isFile := after[turn.Resource]
+	switch c, exists := claimed[turn.Resource], b.hasPath(turn.Resource); {
+	case exists && !existed && !c.Exists && (!isFile || !c.Lines):
+		return lacks("creates", turn.Resource, "that it exists")
+	case existed && !exists && !c.Absent:
+		return lacks("removes", turn.Resource, "that it is absent")
+	}
 	return nil
+}
+
+func (b *Bench) hasPath(file string) bool {
+	_, err := os.Lstat(b.Root + file)
+	return path.IsAbs(file) && err == nil
+}
+
+// dropsAForeignLine adds an empty line to the file that is a record's resource, and reports whether a repair restores text.
+func (b *Bench) dropsAForeignLine(r *state.Record, text string) bool {
+	b.Must(os.WriteFile(b.Root+r.Resource, []byte(text+"\n\n"), 0o600))
+	repair := b.Turn(r, false)
+	if repair.Step == nil {
+		return false
+	}
+	b.Enact(repair)
+	now, err := os.ReadFile(b.Root + r.Resource)
+	b.Must(err)
+	return string(now) == text
 }

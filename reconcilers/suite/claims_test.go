@@ -57,3 +57,59 @@ func TestAKindMustClaimTheFilesThatItWritesWhole(t *testing.T) {
 		}))
 	}
 }
+
+// A fileKeeper has editorFile as its resource. It gives that file a content, or removes it if the content is "".
+type fileKeeper struct {
+	editorChoice
+	content string
+}
+
+func (fileKeeper) Name(*scrolls.Glyph) string { return editorFile }
+
+func (fileKeeper) Look(_ context.Context, w *port.World, file string) (string, error) {
+	return port.ReadSmall(w.Host, file), nil
+}
+
+func (k fileKeeper) Want(context.Context, *port.World, single.View[string]) (single.Target[string], error) {
+	return single.Target[string]{To: k.content}, nil
+}
+
+func (fileKeeper) Enact(_ context.Context, w *port.World, _ port.Store, c single.Change[string]) error {
+	if c.To == "" {
+		return os.Remove(w.Host.Root + c.Resource)
+	}
+	return os.WriteFile(w.Host.Root+c.Resource, []byte(c.To), 0o644)
+}
+
+func declareKeeper(name string, claim traits.Claim) *port.Kind {
+	kind := *editorKind
+	kind.Name = name
+	return traits.Declare(traits.Traits{Kind: &kind, Claims: traits.Claims{Resource: func(*scrolls.Glyph) traits.Claim { return claim }}}).Kind
+}
+
+// keepers has the file's content before and after the step of each kind, and the law's error.
+var keepers = map[*port.Kind]struct{ found, content, want string }{
+	declareKeeper("changer", traits.Claim{Exists: true}):              {"nano", "vim", "its content or its lines"},
+	declareKeeper("rewriter", traits.Claim{Lines: true}):              {"nano", "vim", "keeps other lines out"},
+	declareKeeper("creator", traits.Claim{Content: true}):             {"", "vim", "that it exists"},
+	declareKeeper("remover", traits.Claim{}):                          {"nano", "", "that it is absent"},
+	declareKeeper("owner", traits.Claim{Exists: true, Content: true}): {"", "vim", ""},
+}
+
+func TestAKindMustClaimEachChangeOfItsOwnPath(t *testing.T) {
+	t.Cleanup(steady.Cases(1, 1))
+	for kind, c := range keepers {
+		s := editorChoice{}.subject()
+		s.Reconciler, s.Samples[kind.Name] = single.New[string](kind, fileKeeper{content: c.content}), s.Samples["editor"]
+		t.Run(kind.Name, rapid.MakeCheck(func(t *rapid.T) {
+			b := New(t, s, kind)
+			defer b.Close()
+			if c.found != "" {
+				b.Must(os.WriteFile(b.Root+editorFile, []byte(c.found), 0o644))
+			}
+			if err := checkClaims(b); (err == nil) != (c.want == "") || (err != nil && !strings.Contains(err.Error(), c.want)) {
+				t.Fatalf("the law returns %v, want %q", err, c.want)
+			}
+		}))
+	}
+}
