@@ -50,7 +50,7 @@ func (s suite) prepare(ctx context.Context) ([]string, error) {
 	return slices.DeleteFunc(strings.Fields(string(listed)), func(name string) bool { return !s.tests.MatchString(name) }), nil
 }
 
-// execute runs some tests with some mutants on. It ends them at the first failure, or once no test function has begun or ended
+// execute runs some tests with some mutants on. It ends them at the first failure, or once no test or subtest has begun or ended
 // for the time of patience. It also ends the processes that they leave.
 func (s suite) execute(ctx context.Context, tests []string, on []mutant, patience time.Duration) (o outcome, _ error) {
 	if err := s.switchOn(on); err != nil {
@@ -81,11 +81,15 @@ func (s suite) execute(ctx context.Context, tests []string, on []mutant, patienc
 			break
 		}
 		event := testEvent.FindStringSubmatch(line)
-		if event == nil || !slices.Contains(tests, event[2]) {
+		if event == nil {
 			continue
 		}
 		timer.Reset(patience)
-		if o.note(event[1], event[2]); event[1] == "FAIL" {
+		if !slices.Contains(tests, event[2]) {
+			continue
+		}
+		o.note(event[1], event[2])
+		if event[1] == "FAIL" {
 			kill()
 			break
 		}
