@@ -63,15 +63,39 @@ func TestARecoveryOnlyNamesAUnitThatSomebodyHasStoppedOrMasked(t *testing.T) {
 	}
 }
 
-func TestARecoveryAfterARebootStartsNoUnit(t *testing.T) {
-	h := killedInARestart(t, "ends", "restart")
+func (h *readerHost) recoverInTheNextBoot() *apply.Recovered {
 	arrange := h.Arrange
 	h.Arrange = func(opened *theHost.Host) {
 		arrange(opened)
 		opened.Boot = func() string { return "the next boot" }
 	}
-	h.recover()
+	return h.recover()
+}
+
+func TestARecoveryAfterARebootStartsNoUnitThatIsNotEnabled(t *testing.T) {
+	h := killedInARestart(t, "ends", "restart")
+	h.recoverInTheNextBoot()
 	h.Is("a.service", "inactive")
+}
+
+func TestARecoveryStartsAnEnabledUnitThatFailedAtABootOnAnUnfinishedLeaf(t *testing.T) {
+	h := newReaderHost(t, "")
+	h.WriteFile(t, applytest.LibUnits+"a.service", h.ReadFile(t, applytest.LibUnits+"a.service")+"[Install]\nWantedBy=multi-user.target\n")
+	h.Ctl("enable", "a.service")
+	h.onRunStep(func(op string) {
+		if h.setting("a", "app") != "" {
+			panic(applytest.Death{At: op})
+		}
+	})
+	if !applytest.Dies(func() { h.run(writer("app", "a", "fails")) }) {
+		t.Fatal("the run has no step after its change")
+	}
+	h.onStep = nil
+	h.Run("systemctl", "restart", "a.service")
+	h.Sleep(oneWatch)
+	h.Is("a.service", "failed")
+	applytest.Says(t, h.recoverInTheNextBoot().Sentence(), "Started again after the rollback: a.service")
+	h.wantInEffect("after the recovery")
 }
 
 func TestARecoveryUndoesTheFinishedLeafThatKeepsAUnitDown(t *testing.T) {

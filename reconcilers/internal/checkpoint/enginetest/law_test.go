@@ -29,16 +29,9 @@ func (s *shop) drawRun(t *rapid.T, version string) func() (*apply.Report, error)
 	return func() (*apply.Report, error) { return s.rollBack(0) }
 }
 
-// An outage says why the service was down between a kill and its recovery.
-type outage struct {
-	byGolem bool
-	// atBoot is true if a boot could not start the service on a half-applied leaf. A recovery starts only the units that golem
-	// has taken down (ADR 0202).
-	atBoot bool
-}
-
 // runWithKills kills a run and its recoveries at drawn steps, at most three times. In between, the host may reboot, and users write.
-func (s *shop) runWithKills(t *rapid.T, run func() (*apply.Report, error)) (o outage) {
+// It reports whether a kill has left the service down.
+func (s *shop) runWithKills(t *rapid.T, run func() (*apply.Report, error)) (wasDown bool) {
 	work := func() {
 		r, err := run()
 		if err != nil && !errors.As(err, new(*apply.NoTargetError)) {
@@ -47,12 +40,10 @@ func (s *shop) runWithKills(t *rapid.T, run func() (*apply.Report, error)) (o ou
 		t.Logf("%v %s %q: %s", err, r.Outcome, r.Notes, s.state())
 	}
 	for kills := 0; s.killedAt(rapid.IntRange(0, 90).Draw(t, "killed at")*min(1, 3-kills), work); kills++ {
-		o.byGolem = o.byGolem || !s.isRunning()
+		wasDown = wasDown || !s.isRunning()
 		s.write()
 		if rapid.Bool().Draw(t, "reboots") {
-			wasRunning := s.isRunning()
 			s.reboot()
-			o.atBoot = o.atBoot || (wasRunning && !s.isRunning() && !s.couldRun() && !s.isHeld())
 			s.write()
 		}
 		work = func() {
@@ -60,7 +51,7 @@ func (s *shop) runWithKills(t *rapid.T, run func() (*apply.Report, error)) (o ou
 			t.Logf("recover: %v %+v: %s", err, r, s.state()) // an undo cannot start a unit that refuses the data
 		}
 	}
-	return o
+	return wasDown
 }
 
 func TestLawNoWriteIsLostAndAVersionRunsThatCan(t *testing.T) {
@@ -71,12 +62,12 @@ func TestLawNoWriteIsLostAndAVersionRunsThatCan(t *testing.T) {
 				s.write()
 				version := fmt.Sprint(number+2, rapid.SampledFrom([]string{"", "", "-" + strict, "-" + broken, "-" + halfway}).Draw(t, "flaw"))
 				before, wasRunning, rows := s.version(), s.isRunning(), s.rows()
-				outage := s.runWithKills(t, s.drawRun(t, version))
+				wasDown := s.runWithKills(t, s.drawRun(t, version))
 				s.checkNothingIsLost()
 				isDisplaced := func(row string) bool { return !slices.Contains(s.rows(), row) }
 				met.displacesRows = met.displacesRows || slices.ContainsFunc(rows, isDisplaced)
-				mustRun := wasRunning && !outage.atBoot && s.couldRun(before, version)
-				met.diesWhileStopped = met.diesWhileStopped || (mustRun && outage.byGolem)
+				mustRun := wasRunning && s.couldRun(before, version)
+				met.diesWhileStopped = met.diesWhileStopped || (mustRun && wasDown)
 				if mustRun && !s.isRunning() {
 					t.Fatalf("the service could run, but does not: %s", s.state())
 				}
@@ -125,8 +116,10 @@ func TestARollbackThatIsKilledAtAnyStepEndsOnOneVersionWithItsData(t *testing.T)
 			s.succeeds(s.rollBack(0))
 			s.wantState(beforeUpdate)
 			s.checkNothingIsLost()
-			if entries, _ := os.ReadDir(s.RootDir + "/etc/systemd/system"); len(entries) > 0 {
-				t.Fatalf("killed at %d, golem leaves %v", step, entries)
+			entries, _ := os.ReadDir(s.RootDir + "/etc/systemd/system")
+			enablesUnit := func(e os.DirEntry) bool { return e.Name() == "multi-user.target.wants" }
+			if left := slices.DeleteFunc(entries, enablesUnit); len(left) > 0 {
+				t.Fatalf("killed at %d, golem leaves %v", step, left)
 			}
 		}
 	})

@@ -39,11 +39,12 @@ func newUnit(s *shop) service {
 		s.t.Fatal(err)
 	}
 	u.setProgram("/fake/run")
+	u.systemd.Run("systemctl", "enable", unitName) // a boot starts the unit, so the checks after a recovery count it
 	return u
 }
 
 func (u unit) setProgram(program string) {
-	u.shop.WriteFile(u.shop.t, applytest.LibUnits+unitName, "[Service]\nType=forking\nExecStart="+program+"\n")
+	u.shop.WriteFile(u.shop.t, applytest.LibUnits+unitName, "[Service]\nType=forking\nExecStart="+program+"\n[Install]\nWantedBy=multi-user.target\n")
 	u.systemd.Run("systemctl", "daemon-reload")
 }
 
