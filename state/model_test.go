@@ -28,6 +28,9 @@ type model struct {
 	at   map[string]string // lineage/key → leaf it was moved to since its last step
 
 	since time.Time // of the last prune
+
+	shared  string // the body of the ledger's entry that all steps may change, or ""
+	changes int    // numbers the bodies
 }
 
 type modelStep struct {
@@ -143,7 +146,25 @@ func (m *model) draw(t *rapid.T, lineage, resource string) *modelStep {
 		s.After = nil
 		s.Glyphs[0].Op, s.Glyphs[0].New = Remove, nil
 	}
+	if rapid.Bool().Draw(t, "changes the shared entry") {
+		m.changes++
+		s.Ledger = []LedgerChange{{Sort: "dir", Resource: "/shared", Before: sharedEntry(m.shared), After: sharedEntry(fmt.Sprint(m.changes))}}
+	}
 	return &modelStep{Step: s}
+}
+
+func sharedEntry(body string) *Entry {
+	if body == "" {
+		return nil
+	}
+	return &Entry{Sort: "dir", Resource: "/shared", Body: json.RawMessage(body)}
+}
+
+func bodyOf(e *Entry) string {
+	if e == nil {
+		return ""
+	}
+	return string(e.Body)
 }
 
 // plain are the steps as the journal takes them.
@@ -161,6 +182,9 @@ func (m *model) Done(t *rapid.T) {
 	steps := m.of(m.run.ID, Intended)
 	steps = steps[:rapid.IntRange(1, len(steps)).Draw(t, "together")]
 	for _, s := range steps {
+		for _, c := range s.Ledger {
+			m.shared = bodyOf(c.After)
+		}
 		if s.After != nil && rapid.Bool().Draw(t, "otherwise") {
 			after := *s.After
 			after.After = json.RawMessage(`{"otherwise":true}`)
@@ -177,7 +201,7 @@ func (m *model) Fail(t *rapid.T) {
 	m.do(t, func(tx *Tx) error { return tx.Fail(s.Step, "no") })
 }
 
-// Reverse takes back the newest step of the run that is not settled.
+// Reverse undoes an unsettled step of the run that is the newest on its file. The shared entry keeps the body of another step.
 func (m *model) Reverse(t *rapid.T) {
 	if m.run == nil {
 		t.Skip("no run")
@@ -186,7 +210,18 @@ func (m *model) Reverse(t *rapid.T) {
 	if len(steps) == 0 {
 		t.Skip("nothing to reverse")
 	}
-	m.do(t, func(tx *Tx) error { return tx.Reverse(steps[len(steps)-1].Step, "back") })
+	s := steps[rapid.IntRange(0, len(steps)-1).Draw(t, "a step on its file")]
+	for _, later := range steps {
+		if later.Resource == s.Resource {
+			s = later
+		}
+	}
+	for _, c := range s.Ledger {
+		if m.shared == bodyOf(c.After) {
+			m.shared = bodyOf(c.Before)
+		}
+	}
+	m.do(t, func(tx *Tx) error { return tx.Reverse(s.Step, "back") })
 }
 
 func (m *model) first(t *rapid.T, status Status) *modelStep {
@@ -369,6 +404,9 @@ func (m *model) check(t *rapid.T) {
 		}
 		if diff := differs(records, gotRecords); diff != "" {
 			t.Fatalf("records (-want +got):\n%s", diff)
+		}
+		if body := bodyOf(snap.Ledger["dir:/shared"]); body != m.shared {
+			t.Fatalf("the shared entry has %q, want %q", body, m.shared)
 		}
 		m.checkDead(t, snap.Dead)
 		if m.n%5 != 0 {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -142,4 +143,41 @@ func TestARollbackStartsTheUnitsOfAUserThatGolemStopped(t *testing.T) {
 		}
 		b.Same("after the rollback", was)
 	})
+}
+
+// web.service pulls in helper.service, and so does beside.service, which somebody may start at any time.
+func TestARemovalStopsNoDependencyOfAUnitThatRuns(t *testing.T) {
+	t.Cleanup(steady.Cases(12, 25))
+	for name, c := range map[string]struct {
+		subject   suite.Subject
+		kind      *port.Kind
+		attrs     scrolls.Attrs
+		systemctl []string
+	}{
+		"system": {subject, &Kind, scrolls.Attrs{"unit": "web", "state": "running", "masked": false}, []string{"systemctl"}},
+		"user":   {userSubject, &userForm, ofAda(scrolls.Attrs{"unit": "web", "state": "running", "masked": false}), []string{"systemctl", "--user"}},
+	} {
+		t.Run(name, rapid.MakeCheck(func(t *rapid.T) {
+			b := suite.New(t, c.subject, c.kind)
+			defer b.Close()
+			byHand := func(args ...string) { b.RunByHand(slices.Concat(c.systemctl, args)...) }
+			byHand("stop", b.OneOf("web.service", "extra.service"), "deep.service")
+			b.Declare(c.attrs)
+			start := b.Turn(nil, false)
+			b.Enact(start)
+			byHand("start", "beside.service")
+			b.Enact(b.Turn(start.Step.After, true))
+			b.World.Forget()
+			turns, err := c.subject.Reconciler.Sweep(t.Context(), b.World)
+			b.Must(err)
+			for _, turn := range turns {
+				b.Enact(turn)
+			}
+			for _, unit := range []string{"beside", "helper", "deep"} {
+				if !strings.Contains(b.Print(), unit+".service active") {
+					t.Fatalf("the removal has stopped %s:\n%s", unit, b.Print())
+				}
+			}
+		}))
+	}
 }

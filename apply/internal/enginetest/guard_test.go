@@ -138,11 +138,15 @@ func TestWithoutOnWorseRollbackNoLeafIsRolledBackForAnother(t *testing.T) {
 }
 
 func TestARunThatBreaksAnotherLeafsCheckIsNotDone(t *testing.T) {
-	h := newShopHost(t)
-	s := shop("", "old")
-	h.run(s, "db settled, app settled")
-	s.Leaves[0] = applytest.LeafOf("db", applytest.FileGlyph("/etc/db", "new"))
-	h.run(s, "db settled, app settled", siteCheck)
+	for _, ignored := range []string{"", "logins"} {
+		h, s := newShopHost(t), shop("", "old")
+		policy := s.Policies[""]
+		policy.IgnoreChecks = ignored
+		s.Policies[""] = policy
+		h.run(s, "db settled, app settled")
+		s.Leaves[0] = applytest.LeafOf("db", applytest.FileGlyph("/etc/db", "new"))
+		h.run(s, "db settled, app settled", siteCheck)
+	}
 }
 
 func TestACheckThatChangesOrLeavesTheScrollDoesNotCount(t *testing.T) {
@@ -225,6 +229,17 @@ func TestAUnitThatFailedIsStartedAfterARollback(t *testing.T) {
 		r := h.run(onWorse(policy, applytest.LeafOf("job", applytest.Command("job", "run", "crash"))), "job rolled_back")
 		applytest.Says(t, applytest.ReportText(t, r), "unit:web.service", "Started again after the rollback: web.service", "has no undo")
 		h.Is("web.service", "active")
+	}
+}
+
+func TestAUnitThatIsNotEnabledCountsOnlyIfTheRunHasRestartedIt(t *testing.T) {
+	for trigger, worse := range map[string][]string{"/etc/motd": {"unit:web.service"}, "/etc/app": nil} {
+		h := newShopHost(t)
+		h.Ctl("disable", "web.service")
+		web := applytest.LeafOf("web", applytest.FileGlyph("/etc/app", ""), applytest.Service("web", "restart_on", []any{trigger}))
+		h.run(onWorse("report", web), "web settled")
+		job := applytest.LeafOf("job", applytest.Command("job", "run", "crash"))
+		h.run(onWorse("report", motdLeaf(), web, job), "motd settled, web settled, job settled", worse...)
 	}
 }
 

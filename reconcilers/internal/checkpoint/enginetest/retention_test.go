@@ -105,6 +105,21 @@ func TestAfterARollbackWithDataAWeekOfTheTimerDoesNotRepeatTheMigration(t *testi
 	})
 }
 
+func TestAFailedUpdateDoesNotLetTheTimerRepeatAnEarlierMigrationThatWasRolledBack(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, newUnit)
+	_, err := s.runTimer("2-" + broken)
+	s.must(err)
+	s.succeeds(s.rollBack(0))
+	if r, err := s.runTimer("1-" + broken); err != nil || !r.Partial() || r.IsOnlyBlocked() { // it migrates nothing
+		t.Fatalf("the other update does not fail: %v, %s", err, s.state())
+	}
+	s.clockShift = day
+	if r, err := s.runTimer("2-" + broken); err != nil || !r.IsOnlyBlocked() {
+		t.Fatalf("the timer does not leave the update out: %v, %s", err, s.state())
+	}
+}
+
 func TestTheTimerDoesNotRepeatAKilledMigrationThatWasRolledBackWithItsData(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, newUnit)

@@ -13,6 +13,7 @@ import (
 
 	"golem/apply"
 	"golem/internal/kills"
+	"golem/reconcilers"
 	"golem/reconcilers/fake"
 	"golem/reconcilers/host"
 	"golem/reconcilers/suite"
@@ -190,5 +191,27 @@ func TestACrashDuringAResizeLeavesNoSpareFileAndKillsNoService(t *testing.T) {
 			t.Fatalf("after a crash at change %d: %v", n, err)
 		}
 		h.wants("/srv/swap", 4)
+	}
+}
+
+func TestAKeptLeafHasALineInFstabOnlyForTheSwapThatItHasSwitchedOn(t *testing.T) {
+	h := newTightHost(t)
+	var lines, swaps []*scrolls.Glyph
+	for _, path := range []string{"/srv/swap", "/srv/before", "/srv/after"} {
+		g := swapFile(path, "4M", "sw")
+		line := reconcilers.KindOf(g.Kind).Brings(g.Attrs)[0]
+		lines, swaps = append(lines, applytest.Glyph(line.Kind, line.Attrs)), append(swaps, g)
+	}
+	fails := applytest.Command("fails", "run", []any{applytest.OwnProgram()})
+	s := scrollOf(append(lines, swaps[0], swaps[1], fails, swaps[2])...)
+	s.Leaves[0].Policy.OnExhaust, s.Leaves[0].Policy.Retry.MaxAttempts = "keep", 1
+	if report, err := h.Apply(s, "run"); err != nil || applytest.Outcomes(report)["swap"] != apply.Kept {
+		t.Fatalf("the leaf is not kept: %v", err)
+	}
+	fstab := h.ReadFile(t, host.Fstab)
+	for path, want := range map[string]bool{"/srv/swap": true, "/srv/before": true, "/srv/after": false} {
+		if isOn := h.areas[path] != nil; isOn != want || strings.Contains(fstab, path) != want {
+			t.Errorf("%s is on: %t, and fstab has:\n%s", path, isOn, fstab)
+		}
 	}
 }

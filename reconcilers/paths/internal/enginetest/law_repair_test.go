@@ -130,6 +130,7 @@ func lineWith(attrs scrolls.Attrs) scrolls.Attrs {
 
 var settings = []setting{
 	{"line", scrolls.Attrs{"line": "KEY v1"}, []string{"", "KEY v1", "#KEY v0"}, "delete comment quote"},
+	{"line", scrolls.Attrs{"line": "KEY v1", "match": "KEY v1"}, []string{"#KEY v1|#KEY v1"}, "copy"},
 	{"line", lineWith(scrolls.Attrs{"match": "^#?KEY "}), []string{"", "#KEY  default", "KEY v1"}, "value delete comment quote move"},
 	{"line", lineWith(scrolls.Attrs{"match": "^KEY ", "after": "^top"}), []string{"", "KEY old", "#KEY v0|KEY v1"}, "value delete comment move"},
 	{"line", lineWith(scrolls.Attrs{"match": "^#KEY "}), []string{"", "#KEY default"}, "value delete quote"},
@@ -182,6 +183,9 @@ func (h *repairedHost) change(s setting, key string) {
 		text = key + " " + h.newWord() + "\n" + text
 	case "append":
 		text += key + " " + h.newWord() + "\n"
+	case "copy": // a commented copy above golem's line is the person's own, and stays
+		comment := "#" + key + " v1\n"
+		text, h.twin = comment+first("# $0"), comment+h.twin
 	case "again":
 		text += key + " bad\n"
 	}
@@ -200,8 +204,11 @@ func (h *repairedHost) changeElsewhere(round int) {
 // After any change by hand to the text of lines, regions and fstab lines, a repair and an undo, the file is the original
 // with the changes that others made elsewhere. The displaced text is in a backup.
 func TestLawARepairOfLinesNeverChangesTheOriginal(t *testing.T) {
-	applytest.TryLaw(t, 36, func(t *rapid.T) {
-		chosen := rapid.SliceOfN(rapid.SampledFrom(settings), 1, 3).Draw(t, "settings")
+	changed := map[int]bool{} // the settings whose text a person has changed
+	applytest.TryLawUntil(t, 36, func() bool { return len(changed) == len(settings) }, func(t *rapid.T) {
+		first := rapid.IntRange(0, len(settings)-1).Draw(t, "the first setting")
+		changed[first] = true
+		chosen := append([]setting{settings[first]}, rapid.SliceOfN(rapid.SampledFrom(settings), 0, 2).Draw(t, "more settings")...)
 		keyOf := func(i int) string { return fmt.Sprint("Key", i) }
 		found, leafOf := "top\n", make([]int, len(chosen))
 		for i, s := range chosen {

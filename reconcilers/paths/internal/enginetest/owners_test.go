@@ -3,10 +3,13 @@ package enginetest
 import (
 	"fmt"
 	"os"
+	"path"
 	"testing"
 
 	"golang.org/x/sys/unix"
+	"pgregory.net/rapid"
 
+	"golem/e2e/steady"
 	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
@@ -91,4 +94,26 @@ func TestANewlyDeclaredParentGetsTheSameOwnerAsOnAFirstApply(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The parents that golem creates have the owner of the declared directory above them, whichever owner that had before.
+func TestLawTheParentsThatGolemCreatesFollowTheOwnerAboveThem(t *testing.T) {
+	steady.NeedRoot(t, "give files to others")
+	applytest.TryLawIn(t, 3, func(t *rapid.T, met *struct{ changesTheOwner bool }) {
+		h := applytest.NewTempHost(t)
+		defer h.Remove()
+		file := rapid.SampledFrom([]string{"/app/made/f", "/app/made/deep/f"}).Draw(t, "file")
+		owners := rapid.SliceOfN(rapid.SampledFrom([]uint32{0, 8, 33}), 2, 3).Draw(t, "owners")
+		met.changesTheOwner = owners[0] != owners[1]
+		for _, owner := range owners {
+			dir := applytest.Glyph("directory", scrolls.Attrs{"path": "/app", "owner": fmt.Sprint(owner)})
+			h.MustApply(t, applytest.Once(dir, applytest.FileGlyph(file, "x")))
+			for parent := path.Dir(file); parent != "/"; parent = path.Dir(parent) {
+				var st unix.Stat_t
+				if err := unix.Stat(h.RootDir+parent, &st); err != nil || st.Uid != owner {
+					t.Fatalf("%s belongs to %d (%v), want %d", parent, st.Uid, err, owner)
+				}
+			}
+		}
+	})
 }

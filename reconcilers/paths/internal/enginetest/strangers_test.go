@@ -357,3 +357,21 @@ func TestAPlanPredictsTheRecoveryOfAnEditedFile(t *testing.T) {
 		t.Errorf("before the recovery:\n%s\nafter it:\n%s", before, after)
 	}
 }
+
+func TestNoScrollDeclaresAWholePathInWhichAnotherHasAnEdit(t *testing.T) {
+	t.Parallel()
+	h := applytest.HostWith(t, map[string]string{"/etc/conf": "found\n"})
+	if r, err := h.Apply(applytest.Once(applytest.LineGlyph("/etc/conf", "theirs")), "other"); err != nil || r.Partial() {
+		t.Fatalf("apply the edit: %v %+v", err, applytest.Failures(r))
+	}
+	for _, g := range []*scrolls.Glyph{
+		applytest.FileGlyph("/etc/conf", "mine\n"),
+		applytest.Glyph("file", scrolls.Attrs{"path": "/etc/conf", "ensure": "absent"}),
+		applytest.Glyph("link", scrolls.Attrs{"path": "/etc/conf", "target": "elsewhere"}),
+	} {
+		if _, err := h.Apply(applytest.Once(g), "run"); err == nil {
+			t.Errorf("golem applies %s with %v", g.Key, g.Attrs)
+		}
+		h.Content(t, "/etc/conf", "found\ntheirs\n")
+	}
+}

@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"golem/apply"
 	"golem/e2e/steady"
 	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
@@ -166,5 +167,31 @@ func TestUnitsRecoverFromACrashAtAnyCall(t *testing.T) {
 				h.Remove()
 			}
 		})
+	}
+}
+
+// systemd stops the dependents of a unit, and never starts them again. So the rollback must, whichever kind has stopped the unit.
+func TestARollbackStartsTheDependentsOfEachUnitThatTheRunStopped(t *testing.T) {
+	t.Parallel()
+	steady.NeedRoot(t, "own a unit file")
+	for name, glyph := range map[string]func(state string) *scrolls.Glyph{
+		"docker": func(state string) *scrolls.Glyph { return applytest.Service("docker", "state", state) },
+		"job": func(state string) *scrolls.Glyph {
+			return applytest.Glyph("process", scrolls.Attrs{"name": "job", "command": []any{"/fake/run"}, "state": state})
+		},
+	} {
+		for _, next := range []*scrolls.Scroll{applytest.Once(glyph("stopped")), nil} {
+			h := applytest.NewUnitHost(t)
+			h.WriteFile(t, applytest.LibUnits+"needs.service", "[Unit]\nRequires="+name+".service\n[Service]\nExecStart=/fake/run\n")
+			h.MustApply(t, applytest.Once(glyph("running")))
+			h.Ctl("start", "needs.service")
+			was := h.Print()
+			h.MustApply(t, next)
+			h.Is("needs.service", "inactive")
+			if r, err := h.ApplyAs(t.Context(), apply.Options{Lineage: "run", Back: &apply.Back{To: 1}}, nil); err != nil || r.Partial() {
+				t.Fatalf("roll back %s: %v %+v", applytest.Describe(next), err, applytest.Failures(r))
+			}
+			h.Same("after the rollback of "+applytest.Describe(next), was)
+		}
 	}
 }
