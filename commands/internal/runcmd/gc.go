@@ -14,7 +14,7 @@ import (
 // until the end, so a small run would collect often for nothing, and a large one would use twice the memory it needs.
 const (
 	initialHeap   = 4 << 20  // the heap size of Go's first collection
-	minHeadroom   = 32 << 20 // the garbage that may always accumulate between collections
+	minHeadroom   = 28 << 20 // the garbage that may always accumulate between collections
 	bytesPerGlyph = 5600     // the heap budget for each glyph, garbage included
 
 	// The minimum heap growth between collections, in percent. Loading gets more: parsing creates mostly garbage.
