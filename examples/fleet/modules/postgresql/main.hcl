@@ -1,3 +1,8 @@
+precondition {
+  condition     = !contains(concat([host.os.id], host.os.like), "fedora")
+  error_message = "The module postgresql needs Debian's packages, so it cannot run on ${host.os.id}. Use the kinds dnf, file and service."
+}
+
 data "secret" "password" {
   id      = "${var.name}-database"
   version = var.password_version
