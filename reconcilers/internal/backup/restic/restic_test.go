@@ -156,7 +156,9 @@ func TestEachResticGetsTheOptionsOfItsVersion(t *testing.T) {
 	} {
 		var args []string
 		c := clientWith(t, func(_ context.Context, c host.Command) (host.Output, error) {
-			args = append(args, c.Argv...)
+			if !slices.Contains(c.Argv, "config") { // another goroutine probes the server
+				args = append(args, c.Argv...)
+			}
 			return host.Output{Stdout: []byte(version)}, nil
 		})
 		if err := errors.Join(c.Prune(t.Context(), true), c.Restore(t.Context(), "1a2b3c4d", "/target", nil)); err != nil {
