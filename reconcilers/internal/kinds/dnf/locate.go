@@ -28,7 +28,7 @@ func (r Reconciler) whyUnfit(w *port.World) (summary, detail string) {
 	}
 	_, err := libdnf.Interpreter(w)
 	switch usesRPM := rpm.Manages(w.Host); {
-	case !usesRPM && port.ReadSmall(w.Host, dpkg.StatusFile) != "":
+	case !usesRPM && dpkg.ListsPackages(w.Host):
 		return "Needs a host with dnf", "This host's packages are Debian's. Declare the package with the kind apt."
 	case errors.Is(err, libdnf.ErrDnf5):
 		return "dnf5 is not supported", port.Sentence(err) + " Install the package with a command that runs dnf, and has an undo."

@@ -49,6 +49,12 @@ func readFile(h *host.Host, name string) (string, error) {
 	return string(text), host.Wrap(err, "read", name)
 }
 
+// ListsPackages reports whether dpkg's status file has any entry.
+func ListsPackages(h *host.Host) bool {
+	text, err := readFile(h, StatusFile)
+	return err == nil && text != ""
+}
+
 // HasUpdates reports whether dpkg was killed before it had written its work to its status file.
 func HasUpdates(h *host.Host) bool {
 	names, err := h.ReadDir(UpdatesDir)
