@@ -10,6 +10,7 @@ import (
 	"golem/internal/traits"
 	"golem/plan"
 	"golem/reconcilers/port"
+	"golem/state"
 )
 
 const (
@@ -216,7 +217,7 @@ func (r *Report) summary(out *plan.Printer) string {
 	case outcome == RolledBack: // "as revision 7" would read like "to revision 7"
 		text = fmt.Sprintf("%s in %s. This attempt is revision %d", word, plan.Seconds(r.Elapsed), r.Revision)
 	case done+rest == "":
-	case done == "" && slices.ContainsFunc(r.Plan.Wave, func(t *port.Turn) bool { return t.Acts }):
+	case done == "" && r.changesByProducts():
 		text += ": " + rest
 	case done == "":
 		text += ": nothing changed on the host; " + rest
@@ -227,4 +228,10 @@ func (r *Report) summary(out *plan.Printer) string {
 		text += ". The host is worse than before"
 	}
 	return head(word) + strings.TrimPrefix(strings.Join(plan.Wrap(text+".", out.Columns(0)), "\n"), word)
+}
+
+// changesByProducts reports whether the plan changes something that no glyph declares, like a package's dependency.
+func (r *Report) changesByProducts() bool {
+	return slices.ContainsFunc(r.Plan.Wave, func(t *port.Turn) bool { return t.Acts }) ||
+		slices.ContainsFunc(r.Plan.View().ByProducts, func(p plan.ByProductView) bool { return p.Op != state.Noop })
 }
