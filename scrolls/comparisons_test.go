@@ -125,7 +125,7 @@ func TestCountGetsTheLineToWriteAndHidesNoErrorInItsValue(t *testing.T) {
 		`directory "/x" { count = host.os.version == "12" ? 1 : 0 }`: `Error…when = host.os.version == "12"…Error…Write host.os.version_id.`,
 		`directory "/x" { count = (host.booted ? 0 : 1) }`:           `Error…when = !(host.booted)`,
 		`directory "/x" { count = length(["a"]) }`:                   `Error…for_each = toset(["a"])`,
-		`directory "/x" { wehn = host.os.version == "12" }`:          `Error…Did you mean "when"…Error…Write host.os.version_id.`,
+		`directory "/x" { whem = host.os.version == "12" }`:          `Error…Did you mean "when"…Error…Write host.os.version_id.`,
 		`scroll "x" { count = host.os.version == "12" ? 1 : 0 }`:     `Error…when = host.os.version == "12"…Error…Write host.os.version_id.`,
 	} {
 		wantMessage(t, map[string]string{"main.hcl": text}, want, onDebian)

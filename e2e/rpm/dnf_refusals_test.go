@@ -130,7 +130,7 @@ dnf "oldto*" { ensure = "absent" }`)
 	applyText(m, "")
 	wantAsFound(m, "after the killed unpacking", found)
 
-	t.Log("After a kill in a first %post, rpm lists the package as installed. The next run installs it again.")
+	t.Log("After a kill in the scriptlet after a first installation, rpm lists the package as installed. The next run installs it again.")
 	m.Sh("dnf -qy remove slow")
 	killInScriptlet(m, `dnf "slow" {}`)
 	m.Sh("rm /run/slow.began")
