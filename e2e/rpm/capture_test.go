@@ -199,6 +199,17 @@ func TestAnOriginalFollowsItsRPM(t *testing.T) {
 		m.Holds("/etc/shop/shop.conf", "edited\n")
 	})
 
+	step(m, "NoWarningAdvisesDroppingTheFileOfAPackageThatReturns", func(t *testing.T, m *machine.Machine) {
+		install(m, "shop-1.0")
+		m.Declare(`dnf "all" { name = ["shop", "shop-libs"] }` + "\n" + mine)
+		m.Apply()
+		m.Must("dnf", "-qy", "remove", "shop")
+		harness.Hides(t, "remove the glyph from the scroll", m.Apply().Stdout)
+		m.Holds("/etc/shop/shop.conf", "mine\n")
+		m.Destroy()
+		m.Declare(mine)
+	})
+
 	step(m, "NothingComesBackOfARemovedPackage", func(t *testing.T, m *machine.Machine) {
 		install(m, "shop-1.0")
 		m.Apply()

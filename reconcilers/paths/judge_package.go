@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/installed"
 	"golem/reconcilers/internal/undo/original"
 	"golem/reconcilers/port"
 	"golem/state"
@@ -52,6 +53,7 @@ func (d *describer) describeRepair(c *port.Change) {
 	switch {
 	case d.seen.today.Fate == original.Replaced:
 		c.AddNote("that " + string(d.seen.current.Type) + " is the original from now on")
+	case d.seen.today.PackageIsGone && installed.DeclaredPresent(d.w, d.seen.today.Package): // an apply installs the package again
 	case d.seen.today.Fate == original.Gone && d.want.final.Type == host.File && len(d.out.Warnings) == 0:
 		message := fmt.Sprintf("golem creates %s again, but %s. Check that a program still reads it, "+
 			"or remove the glyph from the scroll.", host.Quoted(d.Resource), d.seen.today.Why)

@@ -68,6 +68,14 @@ func Declared(w *port.World, name string) bool {
 	return slices.ContainsFunc(managers, func(m manager) bool { return w.InForce(m.KeyOf(name)) != nil })
 }
 
+// DeclaredPresent is like Declared, but reports false for a package that is declared absent.
+func DeclaredPresent(w *port.World, name string) bool {
+	return slices.ContainsFunc(managers, func(m manager) bool {
+		g := w.InForce(m.KeyOf(name))
+		return g != nil && !port.Absent(g.Attrs)
+	})
+}
+
 // Has reports whether a package is installed after the changes planned so far. It fails only if every package manager
 // fails, because a host usually has only one of them.
 func Has(ctx context.Context, w *port.World, name string) (bool, error) {

@@ -38,6 +38,7 @@ func (in *inquiry) unshipped() error {
 		return nil
 	}
 	a.Fate, a.Node, a.Note, a.Why = Gone, in.Now, nil, why
+	a.PackageIsGone = !state.HasFiles()
 	a.BackUp = in.Was.Type != host.Absent && !in.Was.SameContent(in.Now)
 	if in.Now.Type == host.Absent || divertedTo != "" {
 		a.Cause = cause

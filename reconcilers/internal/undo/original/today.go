@@ -88,6 +88,8 @@ type Answer struct {
 	BackUp bool
 	// Package is the name of the package that the answer depends on; "" for none.
 	Package string
+	// PackageIsGone is true if Fate is Gone because Package was removed.
+	PackageIsGone bool
 	// Cause describes how the package changed golem's file, for the plan of a repair. It is "" if the package did not
 	// cause the drift.
 	Cause string
