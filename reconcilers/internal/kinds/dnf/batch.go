@@ -48,6 +48,8 @@ type batch struct {
 	obtainable []string
 	// restores has the earlier state of each name that gets one back.
 	restores map[string]*snapshot
+	// firstVersions has original.FirstVersion for each name without a glyph, whose entry may be gone.
+	firstVersions map[string]string
 	// stays says for a name why its original does not come back.
 	stays        map[string]string
 	irreversible []string
@@ -56,7 +58,7 @@ type batch struct {
 
 func newBatch(ctx context.Context, w *port.World, outs []*port.Turn) (b *batch, err error) {
 	b = &batch{
-		ctx: ctx, w: w, outs: outs, tx: &transaction{},
+		ctx: ctx, w: w, outs: outs, tx: &transaction{}, firstVersions: map[string]string{},
 		arrivals: map[string]libdnf.Arrival{}, restores: map[string]*snapshot{}, stays: map[string]string{},
 	}
 	for _, out := range outs {
@@ -102,10 +104,7 @@ func (b *batch) plan() error {
 	for _, t := range b.turns {
 		b.claim(t)
 	}
-	changed := b.before.changedNames(b.after)
-	for _, name := range changed {
-		b.originals.record(name, b.before.packages[name], b.after.packages[name])
-	}
+	changed := b.originals.recordInstallation(b.before, b.after)
 	if b.turns[0].isPresent() && len(b.before.without(b.after)) == 0 {
 		return nil // no package has lost a reason to stay
 	}

@@ -45,6 +45,8 @@ type file struct {
 	// isDamaged is true for a file other than %config and %ghost that is not as its package shipped it.
 	isDamaged bool
 	isManaged bool
+	// isGhost is true for a path to restore that the installed package lists as %ghost.
+	isGhost bool
 }
 
 func (f file) isEdited() bool { return f.Node.Type == host.File && !f.isShipped }
@@ -111,8 +113,11 @@ func (s *survey) observe(contents []rpm.Content) error {
 			errs = append(errs, s.addIfDamaged(c))
 		}
 	}
+	isGhost := func(path string) bool {
+		return slices.ContainsFunc(contents, func(c rpm.Content) bool { return c.IsGhost && c.Path == path })
+	}
 	for _, path := range s.paths {
-		if slices.ContainsFunc(contents, func(c rpm.Content) bool { return c.IsGhost && c.Path == path }) {
+		if isGhost(path) {
 			continue // a program writes it, and an upgrade leaves it alone
 		}
 		f := file{}
@@ -123,7 +128,7 @@ func (s *survey) observe(contents []rpm.Content) error {
 	}
 	if s.restores != nil {
 		for _, f := range s.restores.Files {
-			errs = append(errs, s.add(f.Path, file{role: roleBySuffix(f.Path)}))
+			errs = append(errs, s.add(f.Path, file{role: roleBySuffix(f.Path), isGhost: isGhost(f.Path)}))
 		}
 	}
 	return errors.Join(errs...)
@@ -304,8 +309,10 @@ func (s *survey) targets() (map[string]host.Node, error) {
 	if s.restores != nil {
 		for _, f := range s.restores.Files {
 			// rpm itself deletes the files of a package that goes, unless another package ships them, too.
-			isLeftToRPM := f.Node.Type == host.Absent && len(s.To) == 0 && roleBySuffix(f.Path) != beside
-			if now, isSeen := s.files[f.Path]; isSeen && !now.isManaged && !isLeftToRPM {
+			// It also deletes a %ghost file, unless the version that stays lists it.
+			now, isSeen := s.files[f.Path]
+			isLeftToRPM := f.Node.Type == host.Absent && (len(s.To) == 0 || now.isGhost) && roleBySuffix(f.Path) != beside
+			if isSeen && !now.isManaged && !isLeftToRPM {
 				to[f.Path] = f.Node
 			}
 		}

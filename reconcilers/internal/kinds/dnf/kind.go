@@ -6,6 +6,7 @@
 //   - turn.go compares one glyph with rpm's database (database.go). Neither starts dnf.
 //   - batch.go plans one transaction (transaction.go) for adjacent glyphs. install.go asks dnf's solver, through solver.go,
 //     and refuses what no glyph asks for. restore.go and wishes.go bring the packages without a glyph back to their originals.
+//   - comeback.go installs the dependencies that a removed package has lost since.
 //   - sweep.go restores a package that had to stay, once the package in its way is gone.
 //   - describe.go writes the plan's entries.
 //   - enact.go keeps the old package files, runs the transaction, and compares the database with it. files.go and units.go

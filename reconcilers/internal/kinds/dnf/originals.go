@@ -2,6 +2,7 @@ package dnf
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -24,6 +25,10 @@ type original struct {
 	By []string `json:"by,omitempty"`
 	// HeldBy names the package that has kept golem from restoring Found, if there is one.
 	HeldBy string `json:"held_by,omitempty"`
+	// CameWith names the packages from before golem whose repair has installed this one. Their removal by hand may have taken it along.
+	CameWith []string `json:"came_with,omitempty"`
+	// FirstVersion is the version from before golem, once another one has taken its place in Found.
+	FirstVersion string `json:"first_version,omitempty"`
 	// Repository is the source of Left, if golem installed that.
 	Repository string      `json:"repository,omitempty"`
 	Key        *libdnf.Key `json:"key,omitempty"`
@@ -34,6 +39,12 @@ func (o *original) isChanged() bool { return !o.Left.same(o.Found.Packages) }
 
 // isNew reports whether golem has installed the package.
 func (o *original) isNew() bool { return len(o.Found.Packages) == 0 && len(o.Left) > 0 }
+
+// replaceFound makes other versions the original. They get the original's reasons.
+func (o *original) replaceFound(with versions) {
+	o.FirstVersion = cmp.Or(o.FirstVersion, o.Found.Packages.text())
+	o.Found = snapshot{Packages: with.bare().withReasonsOf(o.Found.Packages)}
+}
 
 // originals is a working copy of the ledger's entries. An entry is nil once it is deleted.
 type originals struct {
@@ -84,7 +95,8 @@ func (all *originals) track(name string, now versions) *original {
 		o = &original{Found: snapshot{Packages: now}, Left: now}
 		all.entries[name] = o
 	case !now.same(o.Left) && len(now) > 0 && len(o.Left) > 0 && !o.isNew():
-		o.Found, o.Left = snapshot{Packages: now.withReasonsOf(o.Found.Packages)}, now.withReasonsOf(o.Left)
+		o.replaceFound(now)
+		o.Left = now.withReasonsOf(o.Left)
 	}
 	return o
 }
@@ -93,11 +105,30 @@ func (all *originals) track(name string, now versions) *original {
 func (all *originals) record(name string, from, to versions) {
 	o := all.track(name, from)
 	if wasRemovedByHand := len(from) == 0 && len(o.Left) > 0; wasRemovedByHand && !o.isChanged() {
-		o.Found.Packages = to.bare().withReasonsOf(o.Found.Packages)
+		o.replaceFound(to)
 	}
 	if o.Left = to.bare(); len(to.without(from)) > 0 {
 		o.Repository = to.without(from)[0].Repository
 	}
+}
+
+// recordInstallation notes all changes between two databases, and returns their names.
+func (all *originals) recordInstallation(before, after database) []string {
+	changed := before.changedNames(after)
+	var repaired []string
+	for _, name := range changed {
+		o := all.entries[name]
+		if wasRemovedByHand := o != nil && len(o.Left) > 0 && len(before.packages[name]) == 0; wasRemovedByHand && !o.isNew() {
+			repaired = append(repaired, name)
+		}
+	}
+	for _, name := range changed {
+		isUnknown := all.entries[name] == nil && len(before.packages[name]) == 0
+		if all.record(name, before.packages[name], after.packages[name]); isUnknown {
+			all.entries[name].CameWith = repaired
+		}
+	}
+	return changed
 }
 
 // claim notes that a glyph means a package, and no other one.
@@ -181,9 +212,11 @@ func (all *originals) complete(c *change) error {
 	if leavesOriginal || (len(c.From.Units) > 0 && !o.isNew()) {
 		o.Found.Units = c.From.Units
 	}
+	// While the package is removed, a missing path says nothing about the original.
+	isRemoved := len(o.Found.Packages) > 0 && len(c.From.Packages) == 0
 	for _, f := range c.From.Files {
 		isListed := slices.ContainsFunc(o.Found.Files, func(had swap.PathNode) bool { return had.Path == f.Path })
-		isNewPath := f.Node.Type == host.Absent && host.Beneath(f.Path, "/etc")
+		isNewPath := !isRemoved && f.Node.Type == host.Absent && host.Beneath(f.Path, "/etc")
 		if !isListed && (leavesOriginal || isNewPath) && (f.Node.Type == host.Dir || !isManaged(all.w, f.Path)) {
 			o.Found.Files = append(o.Found.Files, f)
 		}

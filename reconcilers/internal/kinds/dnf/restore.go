@@ -40,6 +40,9 @@ func (b *batch) restore(changed []string) error {
 		b.restores[name] = b.earlierState(name, to)
 		b.change(name, to)
 	}
+	if err := b.bringBack(ws, declared); err != nil {
+		return err
+	}
 	for name, why := range ws.obstacles {
 		b.stays[name] = why.text
 		b.originals.track(name, b.after.packages[name])
@@ -75,6 +78,7 @@ func (b *batch) wishOriginal(ws *wishes, name string) {
 	now := b.after.packages[name]
 	o := b.originals.track(name, now)
 	found := o.Found.Packages
+	b.firstVersions[name] = o.FirstVersion
 	lost := found.without(now).where(func(p libdnf.Package) bool { return p.Blob == "" })
 	isAdopted := o.isNew() && len(now) > 0 && isAutomatic(o.Left[0]) && now[0].Reason == rpm.User
 	switch {
@@ -106,8 +110,10 @@ func (b *batch) wishAbsent(ws *wishes, resource string) {
 // settle asks dnf about the wishes. A package that needs an absent one goes with it if a later glyph declares it absent, too.
 func (b *batch) settle(ws *wishes, declared map[string]arguments, later []libdnf.Want) error {
 	holds := func(by libdnf.Package, name string) bool {
-		o := b.originals.entries[by.Name]
-		return !declared[name].isAbsent && o != nil && !o.Found.Packages.has(by) && o.isChanged()
+		o, dependency := b.originals.entries[by.Name], b.originals.entries[name]
+		isFromGolem := o != nil && !o.Found.Packages.has(by) && o.isChanged()
+		cameWithRepair := dependency != nil && slices.Contains(dependency.CameWith, by.Name)
+		return !declared[name].isAbsent && (isFromGolem || cameWithRepair)
 	}
 	for wished := maps.Clone(ws.to); ; {
 		request, asks := ws.request()
@@ -201,7 +207,7 @@ func (b *batch) dropKeys() {
 
 // remarkOn explains the result for a glyph that was removed from the scroll.
 func (b *batch) remarkOn(t *turn) string {
-	why, o := b.stays[t.name], b.originals.entries[t.name]
+	why, o, first := b.stays[t.name], b.originals.entries[t.name], b.firstVersions[t.name]
 	switch {
 	case o != nil && len(o.By) > 0:
 		return string(keyOf(o.By[0])) + " is the same package"
@@ -213,12 +219,16 @@ func (b *batch) remarkOn(t *turn) string {
 		return "stays for now: " + why
 	case len(t.to) == 0 && len(t.now) > 0:
 		return "golem installed it"
+	case !t.to.same(t.now) && first != "" && first != t.to.text():
+		return "version " + t.to.without(t.now).text() + " comes back, which had replaced the " + first + " from before golem"
 	case !t.to.same(t.now):
 		return "it was there before golem; version " + t.to.without(t.now).text() + " comes back"
 	case !t.to.sameWithReasons(t.now):
 		return "it was there before golem, and stays"
 	case o != nil && o.isChanged():
 		return "another glyph of this scroll is the same package"
+	case len(t.now) > 0: // perhaps in another version
+		return "it was there before golem; left as it is"
 	}
 	return "it was like this before golem; left as it is"
 }

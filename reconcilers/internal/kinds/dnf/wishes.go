@@ -23,6 +23,8 @@ type obstacle struct {
 	// neededBy names the package that needs it, and rival the one that conflicts with it, if that is the obstacle.
 	neededBy, rival string
 	isWeak          bool
+	// lacksDependency is true for a returning package that needs one that is not installed.
+	lacksDependency bool
 }
 
 func newWishes(now database) *wishes {
@@ -121,7 +123,8 @@ func (s *settlement) meetNeed() bool {
 				return true
 			}
 		}
-		if isReturning := !s.now.packages[by].has(s.known[need.By]); isReturning && !need.IsWeak && s.giveUp(by, obstacle{text: "it needs " + need.Text}) {
+		isReturning := !s.now.packages[by].has(s.known[need.By])
+		if isReturning && !need.IsWeak && s.giveUp(by, obstacle{text: "it needs " + need.Text, lacksDependency: true}) {
 			return true
 		}
 	}
