@@ -288,7 +288,8 @@ systemctl start ssh; echo StrictHostKeyChecking accept-new >config`)
 	wantOutput(m.Machine, "golem-restic restic dump latest /var/lib/golem-restic/stage/rows.dump", "second")
 
 	t.Log("the automatic rollback interrupts a stop")
-	m.Write("/etc/systemd/system/golem-return-.service.d/gate.conf", "[Service]\nExecStartPre=/usr/local/bin/gate return\nTimeoutStartSec=infinity\n")
+	const waits = "/bin/sh -c 'case %n in *-test.service) ;; *) gate return ;; esac'" // the test of golem's copy gets the drop-in, too
+	m.Write("/etc/systemd/system/golem-return-.service.d/gate.conf", "[Service]\nExecStartPre="+waits+"\nTimeoutStartSec=infinity\n")
 	m.closeGate("return")
 	m.declare(motd("fourth") + rows)
 	m.Apply("--confirm-within", "1s")
