@@ -27,6 +27,8 @@ type solver struct {
 	answers map[string]*answer
 	// dead has the unreadable repositories, for each set of repository files whose metadata is fresh.
 	dead map[string][]string
+	// wasLocked is true if the last question found dnf's lock held. The next one then does not wait again.
+	wasLocked bool
 }
 
 // An answer is a Reply. For libdnf.Resolve, after has the resulting packages.
@@ -65,9 +67,12 @@ func (s *solver) ask(ctx context.Context, w *port.World, base database, r libdnf
 	r.Repositories = &libdnf.Repositories{Refresh: !isFresh, Skip: dead, Planned: files.planned}
 	r.Add, r.Erase = base.without(v.installed), v.installed.without(base)
 	r.Dropped = slices.DeleteFunc(slices.Sorted(maps.Keys(v.installed.keys)), func(id string) bool { return base.keys[id] })
+	r.SkipsWait = s.wasLocked
 	a := &answer{}
 	a.Reply, err = libdnf.Call(ctx, w, r, "asking dnf")
-	if failure, ok := errors.AsType[*libdnf.Failure](err); err == nil || (ok && failure.IsMissing() && !w.Applying) {
+	failure, ok := errors.AsType[*libdnf.Failure](err)
+	s.wasLocked = ok && failure.Kind == libdnf.Locked
+	if err == nil || (ok && failure.IsMissing() && !w.Applying) {
 		s.dead[files.sum] = a.Dead
 	} else {
 		delete(s.dead, files.sum) // so that a retry reads every repository

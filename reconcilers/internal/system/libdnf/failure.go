@@ -85,7 +85,7 @@ func (f *Failure) Hint() string {
 	case NoVersion:
 		return "write one of those versions"
 	case Excluded:
-		return "see dnf versionlock list, dnf module list, and exclude in /etc/dnf/dnf.conf"
+		return "see dnf versionlock list, dnf module list, and exclude in /etc/dnf/dnf.conf and in the .repo files in " + RepositoryDir
 	case Unresolvable:
 		return "see whether a repository is missing, or whether a glyph forbids one of those packages or versions"
 	case NoDownload:

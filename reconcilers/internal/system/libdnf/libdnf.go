@@ -83,7 +83,9 @@ func Call(ctx context.Context, w *port.World, r Request, doing string) (reply Re
 	if err != nil {
 		return reply, err
 	}
-	r.Patience = min(lockPatience, w.Timeout/2).Seconds()
+	if !r.SkipsWait {
+		r.Patience = min(lockPatience, w.Timeout/2).Seconds()
+	}
 	// A JSON string is also a string of Python. If golem dies while it writes the input, the call at its end is missing.
 	input := driver + callPrefix + string(host.Encode(string(host.Encode(r)))) + ")\n"
 	c := host.Command{

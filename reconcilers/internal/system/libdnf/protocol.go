@@ -54,6 +54,8 @@ type Request struct {
 	Dir     string   `json:"dir,omitempty"`
 	// Kept are further packages with a Blob that the solver may choose.
 	Kept []Package `json:"-"`
+	// SkipsWait makes the driver fail at once if another dnf holds the lock.
+	SkipsWait bool `json:"-"`
 
 	// Call sets these: the files of all packages with a Blob, and the seconds to wait for a lock.
 	Offered  []string `json:"offered,omitempty"`

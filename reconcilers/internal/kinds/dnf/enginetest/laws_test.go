@@ -11,6 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"golem/reconcilers/fake"
 	"golem/reconcilers/fake/fakednf"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/libdnf"
@@ -188,5 +189,28 @@ func TestAnInstallationResolvesOnceAndNothingToDoStartsNoDnf(t *testing.T) {
 		if want := map[string]int{libdnf.Resolve: 2, libdnf.Run: 2}; !maps.Equal(h.dnf.Requests, want) {
 			t.Fatalf("two leaves asked dnf for %v, want %v", h.dnf.Requests, want)
 		}
+	}
+}
+
+func TestARunWaitsForDnfsLockOnlyOnce(t *testing.T) {
+	h := newHost(t)
+	defer h.Remove()
+	var waits []bool
+	h.Arrange = func(on *host.Host) {
+		suite.Programs(on, func(c host.Command) (fake.Answer, bool, error) {
+			r, isDriver := libdnf.RequestOf(c)
+			if !isDriver {
+				return h.dnf.Run(c)
+			}
+			waits = append(waits, r.Patience > 0)
+			return fake.Answer{Out: string(host.Encode(libdnf.Reply{Failure: &libdnf.Failure{Kind: libdnf.Locked, Message: "7"}}))}, true, nil
+		})
+	}
+	dnf := func(name string) []*scrolls.Glyph {
+		return []*scrolls.Glyph{applytest.Glyph("dnf", scrolls.Attrs{"name": name})}
+	}
+	_, _, err := h.Planned(applytest.Leaves(dnf("shop"), dnf("oldtool")), "run")
+	if err == nil || !slices.Equal(waits, []bool{true, false}) {
+		t.Fatalf("the questions wait: %v, and the plan's error is %v", waits, err)
 	}
 }
