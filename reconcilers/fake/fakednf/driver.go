@@ -216,7 +216,11 @@ func (c *call) relate() error {
 		for _, dependency := range slices.Concat(p.Requires, p.Recommends) {
 			on, isWeak := world.meeting(dependency), slices.Contains(p.Recommends, dependency)
 			isUnmet := len(on) == 0 && returning.has(p) && !isWeak
-			if isUnmet || (len(on) > 0 && len(on.without(subjects.with(returning...)...)) == 0) {
+			certain := on.without(subjects.with(returning...)...)
+			if !isWeak && !later.has(p) {
+				certain = certain.without(later...)
+			}
+			if isUnmet || (len(on) > 0 && len(certain) == 0) {
 				c.reply.Needs = append(c.reply.Needs, libdnf.Need{By: p.NEVRA(), Text: dependency, On: on.nevras(), IsWeak: isWeak})
 			}
 		}

@@ -105,7 +105,9 @@ func (b *batch) plan() error {
 		b.claim(t)
 	}
 	changed := b.originals.recordInstallation(b.before, b.after)
-	if b.turns[0].isPresent() && len(b.before.without(b.after)) == 0 {
+	getsSuccessor := func(name string) bool { return slices.Contains(changed, b.originals.entries[name].Successor) }
+	onlyAdds := b.turns[0].isPresent() && len(b.before.without(b.after)) == 0
+	if onlyAdds && !slices.ContainsFunc(b.originals.packages(), getsSuccessor) {
 		return nil // no package has lost a reason to stay
 	}
 	return b.restore(changed)

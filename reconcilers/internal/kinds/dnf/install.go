@@ -187,7 +187,7 @@ func (b *batch) refuseUnasked() error {
 	switch removed = slices.Compact(removed); {
 	case len(removed) > 0:
 		return refuse("Other packages would be removed", "remove "+port.AndList(removed),
-			fmt.Sprintf("if that is meant, declare each one above, like dnf %q { ensure = \"absent\" }", removed[0]))
+			fmt.Sprintf("if that is meant, declare each one below, like dnf %q { ensure = \"absent\" }", removed[0]))
 	case len(downgraded) > 0:
 		return refuse("Other packages would be downgraded", "downgrade "+port.AndList(downgraded), "if that is meant, declare each one with that version")
 	}

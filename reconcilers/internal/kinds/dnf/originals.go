@@ -29,6 +29,8 @@ type original struct {
 	CameWith []string `json:"came_with,omitempty"`
 	// FirstVersion is the version from before golem, once another one has taken its place in Found.
 	FirstVersion string `json:"first_version,omitempty"`
+	// Successor names a package that meets HeldBy's need, too. The transaction that installs it restores Found.
+	Successor string `json:"successor,omitempty"`
 	// Repository is the source of Left, if golem installed that.
 	Repository string      `json:"repository,omitempty"`
 	Key        *libdnf.Key `json:"key,omitempty"`

@@ -48,6 +48,7 @@ func (b *batch) restore(changed []string) error {
 		b.originals.track(name, b.after.packages[name])
 		b.keepAsDependency(name, why)
 		b.originals.entries[name].HeldBy = cmp.Or(why.neededBy, why.rival)
+		b.originals.entries[name].Successor = why.successor
 	}
 	b.dropKeys()
 	return nil
@@ -162,7 +163,9 @@ func (b *batch) refuseNeeded(ws *wishes) error {
 			continue
 		}
 		hint := "remove the glyph, or the package's name from /etc/dnf/protected.d"
-		if why.neededBy != "" {
+		if why.successor != "" {
+			hint = "move this glyph below the one that installs " + why.successor
+		} else if why.neededBy != "" {
 			hint = fmt.Sprintf("if that is to go too, declare dnf %q { ensure = \"absent\" }", why.neededBy)
 		}
 		return &port.TurnError{At: at, Err: &port.AttrError{

@@ -25,6 +25,8 @@ type obstacle struct {
 	isWeak          bool
 	// lacksDependency is true for a returning package that needs one that is not installed.
 	lacksDependency bool
+	// successor names a package that meets the same need, and that only a later transaction installs.
+	successor string
 }
 
 func newWishes(now database) *wishes {
@@ -83,13 +85,27 @@ func (s *settlement) giveUp(name string, why obstacle) bool {
 	return isWished
 }
 
-// willExist reports whether a package is installed once the remaining wishes are met, and the later glyphs applied.
-func (s *settlement) willExist(nevra string) bool {
+// isInResult reports whether a package is installed once the remaining wishes are met.
+func (s *settlement) isInResult(nevra string) bool {
 	p, isKnown := s.known[nevra]
 	if to, isWished := s.to[p.Name]; isKnown && isWished {
 		return to.has(p)
 	}
-	return s.now.packages[p.Name].has(p) || slices.Contains(s.relations.Later, nevra)
+	return s.now.packages[p.Name].has(p)
+}
+
+// willExist reports whether a package is installed once the later glyphs are applied, too.
+func (s *settlement) willExist(nevra string) bool {
+	_, isWished := s.to[s.known[nevra].Name]
+	return s.isInResult(nevra) || (!isWished && slices.Contains(s.relations.Later, nevra))
+}
+
+// isMet reports whether a need is met. rpm checks the hard ones in each transaction, so a later package comes too late for them.
+func (s *settlement) isMet(need libdnf.Need) bool {
+	if !need.IsWeak && s.isInResult(need.By) {
+		return slices.ContainsFunc(need.On, s.isInResult)
+	}
+	return !s.willExist(need.By) || slices.ContainsFunc(need.On, s.willExist)
 }
 
 func nameIn(nevra string) string {
@@ -108,7 +124,7 @@ func (s *settlement) resolveConflict() bool {
 // meetNeed finds one unmet dependency. It keeps an installed package that meets it, or else gives up the package that has it.
 func (s *settlement) meetNeed() bool {
 	for _, need := range s.relations.Needs {
-		if !s.willExist(need.By) || slices.ContainsFunc(need.On, s.willExist) {
+		if s.isMet(need) {
 			continue
 		}
 		by := nameIn(need.By)
@@ -117,6 +133,10 @@ func (s *settlement) meetNeed() bool {
 			why := obstacle{text: by + " needs it", neededBy: by, isWeak: need.IsWeak}
 			if need.IsWeak {
 				why.text = by + " recommends it"
+			}
+			if at := slices.IndexFunc(need.On, s.willExist); at >= 0 {
+				why.successor = nameIn(need.On[at])
+				why.text += " until " + why.successor + " is installed"
 			}
 			counts := !need.IsWeak || slices.Contains(s.relations.Later, need.By) || s.holds(s.known[need.By], p.Name)
 			if counts && s.now.packages[p.Name].has(p) && s.giveUp(p.Name, why) {

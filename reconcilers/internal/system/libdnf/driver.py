@@ -294,7 +294,7 @@ class Driver:
         later = self.later_arrivals({str(p) for p in present})
         self.reply["later"] = sorted(str(p) for p in later)
         world = self.everything.filter(pkg=present + returning + later).apply()
-        self.reply["needs"] = sorted(self.needs(world, subjects, returning), key=lambda need: json.dumps(need, sort_keys=True))
+        self.reply["needs"] = sorted(self.needs(world, subjects, returning, later), key=lambda need: json.dumps(need, sort_keys=True))
         self.reply["conflicts"] = sorted([str(p), str(other)] for p in returning for other in self.rivals(world, p))
 
     def later_arrivals(self, present):
@@ -306,7 +306,7 @@ class Driver:
             return []  # their own transaction reports the failure
         return [i.pkg for i in items if i.action in dnf.transaction.FORWARD_ACTIONS and str(i.pkg) not in present]
 
-    def needs(self, world, subjects, returning):
+    def needs(self, world, subjects, returning, later):
         def providers(dependency):
             text = str(dependency)
             found = set(world.filter(provides=dependency)) | (set(world.filter(file=text)) if text.startswith("/") else set())
@@ -316,12 +316,13 @@ class Driver:
         changing_query = world.filter(pkg=subjects + returning)
         for pkg in set(world.filter(requires=changing_query)) | set(world.filter(recommends=changing_query)) | set(returning):
             for is_weak, dependencies in ((False, pkg.requires), (True, pkg.recommends)):
+                too_late = set() if is_weak or pkg in later else {str(p) for p in later}
                 for dependency in dependencies:
                     text, on = str(dependency), providers(dependency)
                     is_unmet = not on and pkg in returning and not is_weak and not text.startswith(("(", "rpmlib(", "solvable:"))
                     # hawkey lists the providers of both sides of an "and" together.
                     for group in [[one] for one in on] if " and " in text else [on]:
-                        if is_unmet or (group and changing.issuperset(group) and str(pkg) not in group):
+                        if is_unmet or (group and changing.issuperset(set(group) - too_late) and str(pkg) not in group):
                             yield {"by": str(pkg), "text": text, "on": group, "is_weak": is_weak}
         for pkg in subjects:
             for supplemented in {other for dependency in pkg.supplements for other in providers(dependency)}:

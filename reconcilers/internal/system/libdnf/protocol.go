@@ -101,7 +101,8 @@ type Reply struct {
 	Keys       []Key    `json:"keys,omitempty"`
 	UnreadKeys []string `json:"unread_keys,omitempty"`
 
-	// Needs has Relate's dependencies that only subjects or returning packages meet, or nothing does.
+	// Needs has Relate's dependencies that only subjects or returning packages meet, or nothing does. For a hard
+	// dependency of a package that is not in Later, the providers in Later do not count, but On lists them.
 	Needs []Need `json:"needs,omitempty"`
 	// Conflicts pairs a returning package with one that cannot be installed beside it.
 	Conflicts [][2]string `json:"conflicts,omitempty"`
