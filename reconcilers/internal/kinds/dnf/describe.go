@@ -36,6 +36,7 @@ func (t *turn) describe(out *port.Turn) {
 		t.describeRemoval(out, c)
 		return
 	}
+	t.warnOfIncompleteRollback(out)
 	old := out.OnlyLayer()
 	c.Effect, c.Reason = t.effect(out)
 	isRepair := wasPlanned && Kind.Same(old, t.glyph) // the engine needs the step, even if dnf finds nothing to do
@@ -54,6 +55,22 @@ func (t *turn) describe(out *port.Turn) {
 	c.Reason = t.providerText() + c.Reason
 	out.Declare(&Kind, old, t.glyph, c, t.acts())
 	out.Step.After = out.NewRecord(recordOf(t.now), recordOf(t.to), out.NewLayer(t.glyph, t.acts() || (old != nil && old.Changed)))
+}
+
+// warnOfIncompleteRollback names the versions that a rollback leaves, although the undone steps installed them: a further
+// kernel, or a package that provides the glyph's name.
+func (t *turn) warnOfIncompleteRollback(out *port.Turn) {
+	staying := t.undone.arriving().where(t.to.has)
+	isOpen := t.want != nil && t.tx == nil
+	wasMissing := len(t.undone.From.Packages) == 0 && t.providerText() == ""
+	if len(staying) == 0 || isOpen || wasMissing {
+		return
+	}
+	warning := port.Warning{Message: fmt.Sprintf("The rollback leaves %s %s installed, because the glyph allows it. Remove it with dnf remove %s.",
+		t.name, staying.text(), strings.Join(staying.nevras(), " "))}
+	if !slices.ContainsFunc(out.Warnings, func(had port.Warning) bool { return had.Message == warning.Message }) {
+		out.Warnings = append(out.Warnings, warning)
+	}
 }
 
 // providerText begins the reason if the package has another name than its glyph.
@@ -120,6 +137,8 @@ func (t *turn) drift() string {
 		return "removed by hand"
 	case t.want == nil:
 		return "it was marked as a dependency"
+	case t.undone.Name != "":
+		return "the earlier version comes back"
 	case t.args.version == latest:
 		return "there is a newer version"
 	}
@@ -141,6 +160,19 @@ func versionsText(from, to versions) string {
 	}
 	if leaving := from.without(to); len(leaving) > 0 {
 		parts = append(parts, leaving.text()+" is removed")
+	}
+	return strings.Join(parts, ", ")
+}
+
+// returnText describes the return to a package's original versions.
+func returnText(from, to versions) string {
+	var parts []string
+	if returning := to.without(from); len(returning) > 0 {
+		parts = append(parts, "version "+returning.text()+" comes back")
+	}
+	isReplacement := len(from) == 1 && len(to) == 1
+	if leaving := from.without(to); len(leaving) > 0 && !isReplacement {
+		parts = append(parts, "version "+leaving.text()+" is removed")
 	}
 	return strings.Join(parts, ", ")
 }
@@ -246,7 +278,25 @@ func (b *batch) describeFilesAndUnits() error {
 			out.Warnings = append(out.Warnings, port.Warning{Message: fmt.Sprintf(
 				"%s is edited. If the new version of %s ships another one, rpm moves yours to %[1]s.rpmsave. To keep it in place, declare it as a file.", f.Path, s.Name)})
 		}
+		if paths := s.foundConfiguration(); len(paths) > 0 {
+			out.Warnings = append(out.Warnings, port.Warning{Message: fmt.Sprintf(
+				"The host already has %s, which the package %s ships, too. rpm may move yours aside, with the suffix .rpmorig. To keep one in place, declare it as a file.",
+				port.AndList(paths), s.Name)})
+		}
 		out.Units = append(out.Units, s.unitEffects(b.w, b.turns[at].glyph.Key)...)
 	}
 	return nil
+}
+
+// foundConfiguration returns the paths of the files that rpm may move aside in a first installation.
+func (s *survey) foundConfiguration() (paths []string) {
+	if len(s.From.Packages) > 0 || s.restores != nil {
+		return nil
+	}
+	for _, f := range s.sorted() {
+		if f.role == config && f.isEdited() && !f.isManaged {
+			paths = append(paths, f.Path)
+		}
+	}
+	return paths
 }

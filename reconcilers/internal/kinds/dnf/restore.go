@@ -225,7 +225,7 @@ func (b *batch) remarkOn(t *turn) string {
 	case !t.to.same(t.now) && first != "" && first != t.to.text():
 		return "version " + t.to.without(t.now).text() + " comes back, which had replaced the " + first + " from before golem"
 	case !t.to.same(t.now):
-		return "it was there before golem; version " + t.to.without(t.now).text() + " comes back"
+		return "it was there before golem; " + returnText(t.now, t.to)
 	case !t.to.sameWithReasons(t.now):
 		return "it was there before golem, and stays"
 	case o != nil && o.isChanged():

@@ -118,8 +118,8 @@ func transactionOf(s *state.Step) (*transaction, error) {
 	return tx, nil
 }
 
-// undoneSnapshots returns the states before the changes of version that a rollback undoes, oldest first.
-func undoneSnapshots(w *port.World) (all []*snapshot, _ error) {
+// undoneTransactions returns the transactions that a rollback undoes, oldest first.
+func undoneTransactions(w *port.World) (all []*transaction, _ error) {
 	for _, s := range w.TakenBack {
 		if s.Sort != Sort || s.Status != state.Done {
 			continue
@@ -128,11 +128,34 @@ func undoneSnapshots(w *port.World) (all []*snapshot, _ error) {
 		if err != nil {
 			return nil, err
 		}
+		all = append(all, tx)
+	}
+	return all, nil
+}
+
+// undoneChange returns the sum of a name's changes that a rollback undoes. To has each version that one of them installed.
+func undoneChange(w *port.World, name string) (sum change, _ error) {
+	undone, err := undoneTransactions(w)
+	for _, tx := range undone {
+		if c := tx.changeOf(name); c != nil {
+			if sum.Name == "" {
+				sum.Name, sum.From = name, c.From
+			}
+			sum.To = sum.To.with(c.arriving()...)
+		}
+	}
+	return sum, err
+}
+
+// undoneSnapshots returns the states before the changes of version that a rollback undoes, oldest first.
+func undoneSnapshots(w *port.World) (all []*snapshot, _ error) {
+	undone, err := undoneTransactions(w)
+	for _, tx := range undone {
 		for _, c := range tx.Changes {
 			if len(c.leaving()) > 0 {
 				all = append(all, &c.From)
 			}
 		}
 	}
-	return all, nil
+	return all, err
 }

@@ -67,6 +67,8 @@ type turn struct {
 	now, to versions
 	// want is set if dnf must install a package or a version.
 	want *libdnf.Want
+	// undone is the sum of the package's changes that a rollback undoes.
+	undone change
 	// remark explains the result of a removal from the scroll.
 	remark string
 	// tx is shared by the turns of a batch. The last turn's step carries it, because that step is undone first.
@@ -109,6 +111,9 @@ func (Reconciler) Turn(ctx context.Context, w *port.World, r port.Request) (*por
 // compare plans t from the packages that the plan has predicted so far.
 func (t *turn) compare(w *port.World, v *view, out *port.Turn) (err error) {
 	if t.name, err = v.packageOf(v.predicted, t.args, t.left.Package); err != nil {
+		return err
+	}
+	if t.undone, err = undoneChange(w, t.name); err != nil {
 		return err
 	}
 	t.now, t.want = v.predicted.packages[t.name].named(t.args.name), nil
