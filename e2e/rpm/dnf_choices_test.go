@@ -16,9 +16,6 @@ func TestDnfsPlanIsTrueForSuccessorsKernelsAndFoundFiles(t *testing.T) {
 	m.Must("dnf", "-qy", "install", "toy-kernel-1")
 	const needs, firstKernel = "\ndnf \"needmta\" {}\n", "dnf \"toy-kernel\" { version = \"1\" }\n"
 
-	t.Log("An absent package has no version.")
-	wantText(m, failingText(m, 1, "dnf \"toy-kernel\" {\n  version = \"1\"\n  ensure = \"absent\"\n}"), "removes every version")
-
 	t.Log("A provider that another package needs goes in its successor's transaction, also if the two conflict.")
 	applyText(m, `dnf "mta1" {}`+needs)
 	wantText(m, failingText(m, 1, "dnf \"mta1\" { ensure = \"absent\" }\ndnf \"mta2\" {}"+needs), "below the one that installs mta2")

@@ -57,7 +57,7 @@ var Kind = port.Kind{
 				Name: "version", Type: cty.String, OfOne: true, Sum: scrolls.FromTheStart,
 				Default: "the installed one; for a new package, dnf's choice",
 				Doc: "The version, like `1.2`, `1.2-3.el9` or `1:1.2-3.el9`, or its beginning and a `*`. Any other version, newer or older, " +
-					"is drift. `latest` keeps the package current: each run asks the repositories for a newer version. It is an error beside " +
+					"is drift. `latest` keeps the package current: each run asks the repositories for a newer version. It is ignored beside " +
 					"`ensure = \"absent\"`, which removes every version.",
 			},
 			{
@@ -68,7 +68,7 @@ var Kind = port.Kind{
 			port.EnsureAttr("removes the package, unless another one needs it. A package that was there before golem comes back when you " +
 				"remove the glyph from the scroll."),
 		},
-		ReadsIfAbsent: []string{"name", "version"}, // so that check sees a version, and refuses it
+		ReadsIfAbsent: []string{"name"},
 		Identity:      func(a scrolls.Attrs) []string { return []string{argumentsOf(a).name} },
 		Check:         check,
 		Canonical:     func(a scrolls.Attrs) scrolls.Attrs { return port.Without(port.WithoutPresent(a), "recommends") },
@@ -133,11 +133,7 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 	if detail := whyNoName(args); detail != "" {
 		problems.Add("name", "Not a package's name", detail)
 	}
-	switch {
-	case args.hasVersion && args.isAbsent:
-		problems.Add("version", "Absent package has a version",
-			"ensure = \"absent\" removes every version of the package. If that is meant, delete this argument. Remove a single version with dnf remove.")
-	case args.hasVersion && !packageVersion().MatchString(args.version):
+	if args.hasVersion && !packageVersion().MatchString(args.version) {
 		problems.Addf("version", "Not a version",
 			"%q is no version of an RPM. Write it as dnf shows it, like \"1.2-3.el9\", or its beginning and a star, like \"1.2.*\".", args.version)
 	}

@@ -39,7 +39,6 @@ func TestABadArgumentGetsOneProblemThatSaysWhatToWrite(t *testing.T) {
 		{scrolls.Attrs{"name": "gpg-pubkey"}, "gpgkey"},
 		{scrolls.Attrs{"name": "nginx", "version": ">= 1"}, "as dnf shows it"},
 		{scrolls.Attrs{"name": "nginx", "version": ""}, "as dnf shows it"},
-		{scrolls.Attrs{"name": "kernel", "version": "1", "ensure": "absent"}, "every version"},
 		{scrolls.Attrs{"name": "nginx", "ensure": "gone"}, `"absent"`},
 	} {
 		if problems := check(c.attrs); len(problems) != 1 || !strings.Contains(problems[0].Detail, c.want) {
