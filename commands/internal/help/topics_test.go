@@ -57,7 +57,7 @@ func TestTheOldNameOfAMovedTopicLeadsToItsRules(t *testing.T) {
 		}
 		_, pointers, _ := strings.Cut(text, "\nMore: golem explain ")
 		pointers, _, _ = strings.Cut(pointers, "\n")
-		for name := range strings.SplitSeq(pointers,  ", golem explain ") {
+		for name := range strings.SplitSeq(pointers, ", golem explain ") {
 			more, err := Explain(name)
 			if err != nil || more == "" {
 				t.Errorf("golem explain %s points to %q, which explains nothing: %v", oldName, name, err)
