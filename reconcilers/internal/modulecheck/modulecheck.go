@@ -43,7 +43,7 @@ func Run(ctx context.Context, h *host.Host, module, verb string, args []string, 
 	case command == "sshd admits-no-others":
 		return currentDropIn(h).checkOtherUsers()
 	case command == "firewall foresee" && len(args) == 1:
-		return printLines(stdout, foreseeFirewall(h, args[0]))
+		return printLines(stdout, append(foreseeFirewall(h, args[0]), objectToFirewalld(ctx, h)...))
 	}
 	return fmt.Errorf("run a module's command: there is no command %s %s with %d arguments", module, verb, len(args))
 }

@@ -50,14 +50,8 @@ data "command" "ports" {
   default = ""
 }
 
-# A port would have to be open in both firewalls. A host that has the module's rules already keeps them.
-data "command" "firewalld" {
-  run     = ["sh", "-c", "! test -e /run/firewalld || test -e ${local.file} || ! systemctl is-active firewalld.service --quiet || echo running"]
-  default = ""
-}
-
 precondition {
-  condition     = !host.booted || data.command.firewalld.stdout == ""
+  condition     = !host.booted || !contains(split("\n", data.command.ports.stdout), "firewalld is in the way")
   error_message = "firewalld is running, and this module cannot open a port that firewalld closes. Use firewall-cmd instead of this module, or first run: systemctl disable --now firewalld"
 }
 
