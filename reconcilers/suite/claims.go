@@ -56,8 +56,10 @@ func checkClaims(b *Bench) error {
 		return nil
 	}
 	_, isFile := after[turn.Resource]
-	switch c, exists := claimed[turn.Resource], b.hasPath(turn.Resource); {
-	case exists && !existed && !c.Exists && (!isFile || !c.Lines):
+	c, exists := claimed[turn.Resource], b.hasPath(turn.Resource)
+	mayCreate := c.Exists || (isFile && c.Lines)
+	switch {
+	case exists && !existed && !mayCreate:
 		return lacks("creates", turn.Resource, "that it exists")
 	case existed && !exists && !c.Absent:
 		return lacks("removes", turn.Resource, "that it is absent")

@@ -45,7 +45,9 @@ func (s *solution) install(p *RPM, reason string) {
 		}
 	}
 	for _, dependency := range p.Recommends {
-		if offered := s.offered.meeting(dependency); s.weak && isNew && len(s.meeting(dependency)) == 0 && len(offered) > 0 {
+		offered := s.offered.meeting(dependency)
+		isWanted := s.weak && isNew && len(s.meeting(dependency)) == 0
+		if isWanted && len(offered) > 0 {
 			s.install(offered[len(offered)-1], rpm.WeakDependency)
 		}
 	}

@@ -140,8 +140,9 @@ func (h *Host) unpack(f File, old set) error {
 	shipped := func(text string) bool {
 		return slices.ContainsFunc(old, func(p *RPM) bool { return p.file(f.Path) != nil && p.file(f.Path).Text == text })
 	}
+	isUnedited := err != nil || string(text) == f.Text || shipped(string(text))
 	switch {
-	case err != nil || !f.IsConfig || string(text) == f.Text || shipped(string(text)):
+	case !f.IsConfig || isUnedited:
 		return h.write(f.Path, f.Text)
 	case shipped(f.Text):
 		return nil

@@ -44,8 +44,9 @@ func (t *turn) describe(out *port.Turn) {
 		out.Step = nil
 		return
 	}
+	movesToLatest := t.args.version == latest && t.want != nil && len(t.now) > 0
 	switch {
-	case c.Op == state.Repair && t.args.version == latest && t.want != nil && len(t.now) > 0:
+	case c.Op == state.Repair && movesToLatest:
 		c.Op, c.Drift, c.FollowsSource = state.Replace, false, true
 	case c.Op == state.Repair:
 		c.Cause = t.drift()

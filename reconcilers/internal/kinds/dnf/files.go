@@ -165,8 +165,11 @@ func (s *survey) addIfDamaged(c rpm.Content) error {
 		return err
 	}
 	n, err := s.w.Look(real)
-	if err != nil || (n.Type == host.File && n.Size == c.Size && n.Mtime/int64(time.Second) == c.Mtime) {
+	if err != nil {
 		return s.unlessForbidden(err)
+	}
+	if n.Type == host.File && n.Size == c.Size && n.Mtime/int64(time.Second) == c.Mtime {
+		return nil
 	}
 	if err := s.add(real, file{isDamaged: true}); err != nil {
 		return err
@@ -248,7 +251,8 @@ func (s *survey) staysInPlace(f file) bool {
 		return false
 	}
 	isNewerEdit := f.role == config && f.isEdited() && len(s.To) > 0
-	return f.isManaged || (isNewerEdit && s.restores != nil && !s.isUndo)
+	restoresOriginal := s.restores != nil && !s.isUndo
+	return f.isManaged || (isNewerEdit && restoresOriginal)
 }
 
 // displaced returns the files whose content would be nowhere on the host after the change.
@@ -280,7 +284,8 @@ func (s *survey) backupReason() string {
 func (s *survey) movedAside() []file {
 	return slices.DeleteFunc(s.sorted(), func(f file) bool {
 		changesVersion := len(s.To) > 0 && s.restores == nil
-		return !changesVersion || !f.isReplaced || !f.isEdited() || f.isManaged
+		isEditedByHand := f.isEdited() && !f.isManaged
+		return !changesVersion || !f.isReplaced || !isEditedByHand
 	})
 }
 

@@ -150,7 +150,8 @@ func (b *batch) earlierState(name string, to versions) *snapshot {
 func (b *batch) takeKeys(a *answer) {
 	shown := solverOf(b.w).shownKeys
 	for _, k := range a.Keys {
-		if isApproved := !b.w.Applying || shown[k.Fingerprint] || b.wasDeferred(); isApproved && !b.before.keys[k.ID] {
+		isApproved := !b.w.Applying || shown[k.Fingerprint] || b.wasDeferred()
+		if isApproved && !b.before.keys[k.ID] {
 			shown[k.Fingerprint], b.after.keys[k.ID] = true, true
 			b.tx.Imports = append(b.tx.Imports, k)
 			b.originals.entries[keyEntry(k)] = &original{Key: &k}
@@ -209,8 +210,11 @@ func (b *batch) mayRemove(p libdnf.Package, declared map[string]arguments) bool 
 		return true
 	}
 	o := b.originals.entries[p.Name]
+	if o == nil || !o.isNew() {
+		return false
+	}
 	isStillMeant := func(resource string) bool { return declared[resource].name != "" || b.w.Record(Sort, resource) == nil }
-	return o != nil && o.isNew() && !slices.ContainsFunc(o.By, isStillMeant) && (len(o.By) > 0 || isAutomatic(p))
+	return !slices.ContainsFunc(o.By, isStillMeant) && (len(o.By) > 0 || isAutomatic(p))
 }
 
 // mayDowngrade reports whether a glyph names a package's version. That extends to the other packages from the same source,
@@ -227,6 +231,7 @@ func (b *batch) mayDowngrade(p libdnf.Package) bool {
 			return b.arrivals[own.NEVRA()].Source == b.arrivals[p.NEVRA()].Source
 		})
 		o := b.originals.entries[p.Name]
-		return sharesSource || (o != nil && o.isChanged() && len(o.By) == 0 && o.Left.same(b.before.packages[p.Name]))
+		wasChangedAsDependency := o != nil && o.isChanged() && len(o.By) == 0 && o.Left.same(b.before.packages[p.Name])
+		return sharesSource || wasChangedAsDependency
 	})
 }

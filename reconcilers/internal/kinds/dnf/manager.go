@@ -80,7 +80,8 @@ func (Reconciler) MayMake(w *port.World, g *scrolls.Glyph, account string) strin
 	var all, alike []string
 	for _, by := range w.Glyphs {
 		args := argumentsOf(by.Attrs)
-		if by.Kind != kindName || args.isAbsent || v.installed.nameOf(args.name) != "" || !w.Before(by.Key, g.Key) {
+		installsPackage := by.Kind == kindName && !args.isAbsent && v.installed.nameOf(args.name) == ""
+		if !installsPackage || !w.Before(by.Key, g.Key) {
 			continue
 		}
 		if all = append(all, string(by.Key)); strings.HasPrefix(args.name, account) || strings.HasPrefix(account, args.name) {

@@ -92,11 +92,13 @@ func (all *originals) packages() []string {
 // track returns a name's entry. If somebody else has given the package another version, that becomes its original.
 func (all *originals) track(name string, now versions) *original {
 	o, now := all.entries[name], now.bare()
-	switch {
-	case o == nil:
+	if o == nil {
 		o = &original{Found: snapshot{Packages: now}, Left: now}
 		all.entries[name] = o
-	case !now.same(o.Left) && len(now) > 0 && len(o.Left) > 0 && !o.isNew():
+		return o
+	}
+	hasOtherVersion := len(now) > 0 && len(o.Left) > 0 && !now.same(o.Left)
+	if hasOtherVersion && !o.isNew() {
 		o.replaceFound(now)
 		o.Left = now.withReasonsOf(o.Left)
 	}
@@ -120,7 +122,8 @@ func (all *originals) recordInstallation(before, after database) []string {
 	var repaired []string
 	for _, name := range changed {
 		o := all.entries[name]
-		if wasRemovedByHand := o != nil && len(o.Left) > 0 && len(before.packages[name]) == 0; wasRemovedByHand && !o.isNew() {
+		wasRemovedByHand := o != nil && len(o.Left) > 0 && len(before.packages[name]) == 0
+		if wasRemovedByHand && !o.isNew() {
 			repaired = append(repaired, name)
 		}
 	}
@@ -219,7 +222,8 @@ func (all *originals) complete(c *change) error {
 	for _, f := range c.From.Files {
 		isListed := slices.ContainsFunc(o.Found.Files, func(had swap.PathNode) bool { return had.Path == f.Path })
 		isNewPath := !isRemoved && f.Node.Type == host.Absent && host.Beneath(f.Path, "/etc")
-		if !isListed && (leavesOriginal || isNewPath) && (f.Node.Type == host.Dir || !isManaged(all.w, f.Path)) {
+		isMissingFromOriginal := !isListed && (leavesOriginal || isNewPath)
+		if isMissingFromOriginal && (f.Node.Type == host.Dir || !isManaged(all.w, f.Path)) {
 			o.Found.Files = append(o.Found.Files, f)
 		}
 	}

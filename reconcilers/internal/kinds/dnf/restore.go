@@ -74,7 +74,8 @@ func (b *batch) unclaimed(declared map[string]arguments) (meant []string, later 
 	return meant, later, nil
 }
 
-// wishOriginal wishes a package's original. It forgets a package that somebody else has changed, or whose file golem lacks.
+// wishOriginal adds to ws that a package returns to the versions that golem found.
+// It forgets a package that somebody else has changed, or whose file golem lacks.
 func (b *batch) wishOriginal(ws *wishes, name string) {
 	now := b.after.packages[name]
 	o := b.originals.track(name, now)
@@ -189,7 +190,10 @@ func (b *batch) change(name string, to versions) {
 // keepAsDependency takes the glyph's reason from a package that has to stay, so that it goes once nothing needs it.
 func (b *batch) keepAsDependency(name string, why obstacle) {
 	o, now := b.originals.entries[name], b.after.packages[name]
-	if len(now) == 0 || (o.isNew() && (isAutomatic(now[0]) || why.neededBy == "")) {
+	if len(now) == 0 {
+		return
+	}
+	if o.isNew() && (isAutomatic(now[0]) || why.neededBy == "") {
 		return
 	}
 	reason := rpm.Dependency

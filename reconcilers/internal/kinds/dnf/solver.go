@@ -72,7 +72,8 @@ func (s *solver) ask(ctx context.Context, w *port.World, base database, r libdnf
 	a.Reply, err = libdnf.Call(ctx, w, r, "asking dnf")
 	failure, ok := errors.AsType[*libdnf.Failure](err)
 	s.wasLocked = ok && failure.Kind == libdnf.Locked
-	if err == nil || (ok && failure.IsMissing() && !w.Applying) {
+	isMissingInPlan := ok && failure.IsMissing() && !w.Applying
+	if err == nil || isMissingInPlan {
 		s.dead[files.sum] = a.Dead
 	} else {
 		delete(s.dead, files.sum) // so that a retry reads every repository

@@ -70,7 +70,8 @@ func (s *survey) unitEffects(w *port.World, key scrolls.Key) (all []port.UnitEff
 // If golem has replaced a configuration file, it restarts the running ones, which the scriptlets started with the wrong file.
 func (s *survey) correctUnits(ctx context.Context, changesConfig bool) error {
 	var wished []unit
-	if s.restores != nil && len(s.To) > 0 && (s.isUndo || len(s.From.Packages) == 0) {
+	isBack := len(s.To) > 0 && (s.isUndo || len(s.From.Packages) == 0)
+	if s.restores != nil && isBack {
 		wished = s.restores.Units
 	}
 	mayHaveWork := len(wished) > 0 || (len(s.units) > 0 && (len(s.To) == 0 || changesConfig))

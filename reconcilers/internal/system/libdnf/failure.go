@@ -34,7 +34,7 @@ type Failure struct {
 	Output []string `json:"-"`
 }
 
-// IsMissing reports whether another repository may end the failure.
+// IsMissing reports whether the repositories lack a package, a version or a dependency, which another repository may have.
 func (f *Failure) IsMissing() bool {
 	return slices.Contains([]string{Unknown, NoVersion, Excluded, Unresolvable}, f.Kind)
 }
