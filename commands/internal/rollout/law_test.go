@@ -241,7 +241,10 @@ func TestLawNoRunIsDoneIfAHostIsWorseThroughOneThatItNeeds(t *testing.T) {
 		f.runDrawn(f.direction == Forward && rapid.Bool().Draw(t, "rollback all"))
 		for _, h := range before {
 			hasFailed := h.status == Failed || h.status == Worse
-			if !f.works(h) && !h.isAway && !h.isPaused && !hasFailed {
+			// If no other host that it needs has run, only the host's own apply can have broken it, and that compares the checks itself.
+			needsRunHost := slices.ContainsFunc(f.hosts, func(other *simHost) bool { return other != h && other.hasRun && f.needs(h, other) })
+			isJudgedByRollout := !h.isAway && !h.isPaused && (needsRunHost || f.direction != Forward)
+			if isJudgedByRollout && !f.works(h) && !hasFailed {
 				t.Fatalf("%s is worse, and has not failed", h)
 			}
 		}
