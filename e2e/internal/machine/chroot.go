@@ -45,11 +45,11 @@ func (m *Machine) LeaveChroot() {
 }
 
 // runningState prints a builder's name, network parameters, modules, swap space and processes. It omits the parameters that
-// count or follow the machine's traffic, and its own processes.
+// count or follow the machine's traffic, its own processes, and Debian 13's DHCP proxy of netavark, which ends 30 s after the boot.
 const runningState = `hostname
 sysctl -a --pattern '^net\.(ipv[46]|core)\.' 2>/dev/null
 cut -d' ' -f1 /proc/modules /proc/swaps 2>/dev/null || true
-ps -e -o pid=,sid=,stat=,comm= | awk '$2 != 0 && $3 !~ /Z/ { print "process", $1, $4 }'`
+ps -e -o pid=,sid=,stat=,comm= | awk '$2 != 0 && $3 !~ /Z/ && $4 != "netavark" { print "process", $1, $4 }'`
 
 // PrintBuilder is Print for the builder of a Chroot, without the image and with the state of the kernel and the processes.
 func (m *Machine) PrintBuilder() []string {
