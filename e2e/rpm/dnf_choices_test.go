@@ -39,4 +39,8 @@ func TestDnfsPlanIsTrueForSuccessorsKernelsAndFoundFiles(t *testing.T) {
 	wantNoText(m, output, "leaves shop")
 	wantText(m, destroyText(m), "version 4-1.el9 is removed")
 	wantPackages(m, "toy-kernel-1:user")
+
+	t.Log("The declared package comes, although dnf install would take the successor that obsoletes it.")
+	applyText(m, `dnf "oldtool" {}`)
+	wantPackages(m, "oldtool-1.0:user toy-kernel-1:user")
 }
