@@ -41,8 +41,6 @@ func TestTheRecordedAnswersAreThoseOfTheRealDnf(t *testing.T) {
 	m.Check(err)
 	driver, err := os.ReadFile(driverFile)
 	m.Check(err)
-	// Without logind, Debian 13's rpm warns in every transaction that it cannot inhibit a shutdown.
-	m.Sh("mkdir -p /etc/rpm; echo '%__transaction_systemd_inhibit %{nil}' >/etc/rpm/macros.no-inhibit")
 	fingerprint := strings.TrimSpace(m.Sh("mkdir /root/kept; gpg --show-keys --with-colons " + machine.ToyKey + " 2>/dev/null | grep ^fpr | cut -d: -f10"))
 	toReal := strings.NewReplacer(recordedFingerprint, fingerprint, "KEPT", "/root/kept", `{"verb"`, `{"patience":0,"verb"`)
 	toRecorded := strings.NewReplacer(fingerprint, recordedFingerprint, strings.ToLower(fingerprint[32:]), recordedID)

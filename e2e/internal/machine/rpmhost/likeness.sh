@@ -4,6 +4,8 @@ umask 022
 # Debian's rpm keeps its database in the home, and its dnf.conf lacks the family's settings.
 mkdir -p /etc/rpm /etc/dnf/protected.d /etc/dnf/plugins
 printf '%%_dbpath /var/lib/rpm\n' >/etc/rpm/macros
+# Debian 13's rpm gives scriptlets namespaces of their own, which the family's does not. It also warns if there is no logind.
+printf '%%__transaction_%s %%{nil}\n' unshare systemd_inhibit >>/etc/rpm/macros
 printf '[main]\ngpgcheck=1\ninstallonly_limit=3\nclean_requirements_on_remove=True\nbest=True\nskip_if_unavailable=False\n' >/etc/dnf/dnf.conf
 printf '[main]\nenabled=1\nlocklist=/etc/dnf/plugins/versionlock.list\n' >/etc/dnf/plugins/versionlock.conf
 : >/etc/dnf/plugins/versionlock.list
