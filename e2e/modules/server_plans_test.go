@@ -42,8 +42,9 @@ func TestAServersPlansAreShortAndShowNoMachinery(t *testing.T) {
 	m.Declare(serverOfEightModules(m, one))
 	first := m.Plan()
 	says(first, "Also in modules", "+ file:/etc/nginx/conf.d/shop.test.conf create")
-	if lines := strings.Count(first, "\n"); lines > 111 {
-		t.Errorf("the first plan has %d lines", lines)
+	dependencies := regexp.MustCompile(`(?s)Dependencies installed or removed\n.*?\n\n`) // their number depends on Debian's release
+	if lines := strings.Count(dependencies.ReplaceAllString(first, ""), "\n"); lines > 108 {
+		t.Errorf("the first plan has %d lines beside its dependencies", lines)
 	}
 	scroll := serverOfEightModules(m, two)
 	m.Declare(scroll)
