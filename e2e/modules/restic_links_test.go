@@ -64,10 +64,12 @@ func TestAnAdminsLinkInAMountStaysOpenIfAReleasedBackupFollowedIt(t *testing.T) 
 	m.Sh("mkdir /data/photos; ln -s /data/big/library /data/photos/library")
 	m.UseReleased("552d565e")
 	declare(photosLeaf)
+	m.Sh("cd " + machine.Site + "; rm -r modules/restic; golem add restic") // today's module needs today's golem
 	m.Apply()
 	harness.Says(t, m.Must("golem", "restic", "run"), " is whole")
 
 	m.Must("umount", "/usr/local/bin/golem")
+	declare(photosLeaf)
 	m.Apply()
 	m.Write("/data/big/library/photo", "spoilt")
 	m.Must("golem", "restic", "restore", "latest", "library")
