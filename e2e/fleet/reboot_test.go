@@ -130,7 +130,7 @@ func (f *rebootingFleet) rebooted(want string) {
 const asks = `until test -e /run/enough; do
 	line="no answer"
 	exec 3<>/dev/tcp/127.0.0.1/80 && printf 'GET / HTTP/1.0\r\n\r\n' >&3 && read -r line <&3
-	echo "$line" >>/run/answers; sleep 0.05
+	echo "$line" >>/run/answers; sleep 0.02
 done`
 
 // losesNoRequest has a client ask the balancer all the time while do runs.
@@ -139,6 +139,7 @@ func (f *rebootingFleet) losesNoRequest(do func()) {
 	lb := f.hosts["lb1"]
 	lb.Sh("rm -f /run/enough; : >/run/answers")
 	client := lb.Start("bash", "-c", asks)
+	lb.Until("the client has its first answer", func() bool { return lb.Read("/run/answers") != "" })
 	do()
 	lb.Write("/run/enough", "")
 	harness.NoError(f.t, client.Wait())
