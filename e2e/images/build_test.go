@@ -2,6 +2,7 @@ package images
 
 import (
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -63,6 +64,10 @@ func comparablePrint(m *machine.Machine) []string {
 	})
 }
 
+// ofMetapackage matches the debconf answers of Debian 13's package postgresql. A booted host keeps them with the cluster.
+// After a Dockerfile, golem does not know of that tie, and purges the package, whose script deletes nothing else.
+var ofMetapackage = regexp.MustCompile(`^("/var/lib/dpkg/info/postgresql\.|debconf \w+ postgresql/|package postgresql:)`)
+
 // buildsLikeABootedHost wants build, boot, apply and destroy to give the hosts that boot, apply and destroy give.
 // atFirstBoot looks at the image before golem has run there, and works looks at it after the apply.
 func buildsLikeABootedHost(t *testing.T, tree string, declare, atFirstBoot, works func(*machine.Machine)) {
@@ -87,12 +92,13 @@ func buildsLikeABootedHost(t *testing.T, tree string, declare, atFirstBoot, work
 		works(m)
 		same(t, "the image of a "+name+", after the first apply", applied, comparablePrint(m))
 		m.Destroy()
-		left := comparablePrint(m)
+		left, want := comparablePrint(m), destroyed
 		if name == "Dockerfile" { // golem cannot watch the scripts of packages there, so it leaves their configuration
+			want = slices.DeleteFunc(slices.Clone(destroyed), ofMetapackage.MatchString)
 			added := harness.Without(left, destroyed)
 			left = harness.Without(left, slices.DeleteFunc(added, func(line string) bool { return strings.Contains(line, " install ok installed ") }))
 		}
-		same(t, "the image of a "+name+", after the destroy", destroyed, left)
+		same(t, "the image of a "+name+", after the destroy", want, left)
 		m.Cut()
 	}
 }
