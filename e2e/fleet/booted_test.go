@@ -160,7 +160,7 @@ func TestClustershell(t *testing.T) {
 	if line.ProcessState.ExitCode() != 3 {
 		t.Errorf("it exits %v, and two hosts are not done", err)
 	}
-	for _, part := range []string{"host1 fleet@1 done 1", "reports/web2: ", "reports/web3: there is no report", "Not done: 2 of 3 hosts."} {
+	for _, part := range []string{"host1 fleet@1 done 1", "host1 - failed 0", "/etc/fleet is a directory", "reports/web3: there is no report", "Not done: 2 of 3 hosts."} {
 		harness.Says(t, string(out), part)
 	}
 	if got := hosts["web1"].Read("/etc/fleet"); got != "x\n" {
