@@ -29,6 +29,8 @@ func servesMailAndWeb(m *machine.Machine) {
 	installed := m.Sh(`curl -sS 'http://127.0.0.1/wp-admin/install.php?step=2' -d weblog_title=Gardening -d user_name=anna \
 	-d admin_password=a -d admin_password2=a -d admin_email=anna@example.test; cat /var/log/apache2/blog/error.log`)
 	harness.Says(m.T, installed, "Success!")
+	// fail2ban's unit is active before the server has opened its socket.
+	m.Until("fail2ban runs its jail", func() bool { return m.Run("fail2ban-client", "status", "apache-auth").Code == 0 })
 	harness.SaysAll(m.T, m.Sh(`curl -fsS http://127.0.0.1/wp-login.php http://127.0.0.1/status; curl -fsS -u anna:St4ffDoor http://127.0.0.1/staff/
 mariadb -Ne 'SELECT CONCAT(@@max_connections, " connections")'; fail2ban-client status`),
 		"Go to Gardening", "all is well", "uploads up to 32M", "60 connections", "apache-auth")

@@ -103,4 +103,5 @@ echo '17 3 1 1 * root /usr/local/sbin/backup' >/etc/cron.d/backup
 
 systemctl daemon-reload
 systemctl enable -q --now status
-systemctl restart mariadb apache2 postfix dovecot fail2ban
+systemctl restart mariadb apache2 postfix dovecot
+systemctl restart fail2ban # it ends if Apache has not yet created the log of its jail
