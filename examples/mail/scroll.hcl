@@ -57,6 +57,11 @@ directory "/var/vmail" {
   group = "vmail"
   mode  = "0750"
 }
+dataset "mail" { # for the module restic, if the host has it
+  paths  = ["/var/vmail"]
+  stop   = ["dovecot"]          # a mail that is renamed during the backup would be missed
+  ignore = ["/var/lib/dovecot"] # Dovecot makes these files anew
+}
 
 # A password file: each user's command adds one line, and its undo removes that line.
 command "logins" {

@@ -23,6 +23,7 @@ scroll "node" {
     content = "ARGS=\"--web.listen-address=${local.addresses.node}\"\n"
   }
   apt "prometheus-node-exporter" { recommends = false }
+  dataset "node" { ignore = ["/var/lib/prometheus/node-exporter"] }
   service "prometheus-node-exporter" {
     state      = "running"
     restart_on = ["/etc/default/prometheus-node-exporter"]
@@ -45,6 +46,10 @@ scroll "alertmanager" {
     })
   }
   apt "prometheus-alertmanager" { recommends = false }
+  dataset "silences" {
+    paths = ["/var/lib/prometheus/alertmanager"]
+    stop  = ["prometheus-alertmanager"]
+  }
   service "prometheus-alertmanager" {
     state      = "running"
     reload_on  = ["/etc/prometheus/alertmanager.yml"]
@@ -58,6 +63,10 @@ scroll "prometheus" {
     content = "ARGS=\"--web.listen-address=${local.addresses.prometheus} --storage.tsdb.retention.time=${var.retention}\"\n"
   }
   apt "prometheus" { recommends = false }
+  dataset "metrics" {
+    paths = ["/var/lib/prometheus/metrics2"]
+    stop  = ["prometheus"]
+  }
   file "rules" {
     for_each = fileset("${path.module}/rules", "*.yml")
     path     = "/etc/prometheus/rules/${each.key}"
