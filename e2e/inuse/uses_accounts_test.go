@@ -59,6 +59,7 @@ func TestWhoUsesAnAccount(t *testing.T) {
 	usesRules(t, []machine.Package{withAccount("counted", ""), withAccount("tried", ""), {Name: "plain"}, {Name: "grows"}},
 		machine.Rule{Name: "an account that the host names stays, closed", Test: namedAccountStays},
 		machine.Rule{Name: "a failed leaf closes a new user that has got files or a process", Test: failedLeafClosesUser},
+		machine.Rule{Name: "a failed leaf removes a new user whose process is about to end", Test: failedLeafAwaitsAShortProcess},
 		machine.Rule{Name: "a home stays for another user that has it", Test: sharedHomeStays},
 		machine.Rule{Name: "an absent user leaves a primary group, and its uses are named", Test: absentUserInUse},
 		machine.Rule{Name: "the account of a try stays for a glyph", Test: triedAccountStays},
@@ -118,6 +119,13 @@ user "athome" {
 	m.Sh("su athome -c 'test -s ~/.ssh/authorized_keys && id -Gn | grep sudo' && su outside -c cd && rm -r /srv/work /srv/older /home/athome/work")
 	m.Destroy()
 	m.Sh("! id busy && ! id athome && ! id outside && ! test -e /home/athome && ! test -e /home/outside")
+}
+
+func failedLeafAwaitsAShortProcess(_ *testing.T, m *machine.Machine) {
+	m.Declare(machine.OneAttempt + `user "brief" {}
+command "work" { run = ["sh", "-c", "systemd-run --unit brief -p Type=exec --uid brief sleep 1; false"] }`)
+	m.ApplyFails(3)
+	m.Sh("if id brief; then exit 1; fi")
 }
 
 func sharedHomeStays(_ *testing.T, m *machine.Machine) {

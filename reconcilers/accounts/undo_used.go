@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/passwd"
@@ -28,7 +29,11 @@ func (u users) closeIfUsed(ctx context.Context, w *port.World, store port.Store,
 		return false, err
 	}
 	id := passwd.ID{Number: now.uid()}
-	use := usersIn(slices.Concat(uses.RunningAs(w, id), uses.GainedBy(w, m.Resource, id, m.To.AbsentUntil)))
+	running, err := lastingProcesses(ctx, w, id)
+	if err != nil {
+		return false, err
+	}
+	use := usersIn(slices.Concat(running, uses.GainedBy(w, m.Resource, id, m.To.AbsentUntil)))
 	if len(use) == 0 && now.OwnGroup != "" && m.To.OwnGroup == "" {
 		use, err = gainedByGroup(w, now.OwnGroup, m.To.AbsentUntil, m.Resource)
 	}
@@ -40,6 +45,21 @@ func (u users) closeIfUsed(ctx context.Context, w *port.World, store port.Store,
 	}
 	m.Step.Stays = "the user is in use and stays, closed: " + firstFew(use)
 	return true, nil
+}
+
+// lastingProcesses returns the processes of a user that do not end within three seconds. A short process, like a
+// systemctl --user that a killed golem had started, is no reason to keep an account.
+func lastingProcesses(ctx context.Context, w *port.World, id passwd.ID) ([]uses.Use, error) {
+	const grace, pause = 3 * time.Second, 100 * time.Millisecond
+	running := uses.RunningAs(w, id)
+	for waited := time.Duration(0); len(running) > 0 && waited < grace; waited += pause {
+		if err := w.Host.Wait(ctx, pause); err != nil {
+			return nil, err
+		}
+		w.Forget()
+		running = uses.RunningAs(w, id)
+	}
+	return running, nil
 }
 
 // closeNew expires a user and removes its keys and groups. It adds a journal entry, so that a later run can enable the user.
