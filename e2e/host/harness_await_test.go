@@ -20,4 +20,6 @@ func TestAFingerprintWaitsUntilSystemdKnowsTheMounts(t *testing.T) {
 	if diff := harness.Difference(before, m.Units()); diff != "" {
 		t.Errorf("after umount:\n%s", diff)
 	}
+	m.Sh(burst + "mkdir -p /run/user/1000; mount -t tmpfs x /run/user/1000")
+	harness.Says(t, strings.Join(m.Units(), "\n"), "unit run-user-1000.mount loaded active mounted")
 }

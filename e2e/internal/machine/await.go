@@ -39,11 +39,13 @@ func (m *Machine) unsettled(units []listed) string {
 	return ""
 }
 
-// comparedMount reports whether a unit is a mount that systemd must know. It ignores many mounts in the kernel's directories.
+// comparedMount reports whether a unit is a mount that systemd must know. It ignores many mounts in the kernel's directories,
+// and those in /run, except the runtime directories of users.
 func comparedMount(unit string) bool {
 	name, isMount := strings.CutSuffix(unit, ".mount")
 	top, _, _ := strings.Cut(name, "-")
-	return isMount && !fleeting(unit) && !slices.Contains([]string{"", "proc", "sys", "dev", "run"}, top)
+	isIgnored := slices.Contains([]string{"", "proc", "sys", "dev", "run"}, top) && !strings.HasPrefix(name, "run-user-")
+	return isMount && !fleeting(unit) && !isIgnored
 }
 
 // mountUnits returns the sorted unit names of the kernel's mounts.
