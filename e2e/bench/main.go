@@ -91,6 +91,9 @@ func report(golem string) error {
 	if err != nil {
 		return err
 	}
+	if err := evictFromPageCache(golem); err != nil {
+		return err
+	}
 	kernel, err := os.ReadFile("/proc/sys/kernel/osrelease")
 	if err != nil {
 		return err

@@ -13,7 +13,7 @@ func releasedGolem(commit string) (string, error) {
 		return "", fmt.Errorf("build the released golem: %w", err)
 	}
 	if match := regexp.MustCompile(`released golem: (.+)`).FindStringSubmatch(said); match != nil {
-		return match[1], nil
+		return match[1], evictFromPageCache(match[1])
 	}
 	return "", nil
 }
