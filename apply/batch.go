@@ -55,6 +55,7 @@ func (x *executor) runBatch(ctx context.Context, leaf string, planned []*port.Tu
 		t.ReleaseMemory()
 	}
 	x.undoer.times.expect(x.plan.Triggers)
+	x.recordChanges(leaf, b.turns)
 	x.reportApplied(leaf, b.turns)
 	x.report.addUnfinishedRemovals(leaf, b.steps)
 	return b.steps, nil, nil
@@ -92,7 +93,7 @@ func (x *executor) applyWithRetries(ctx context.Context, b *batch) (failed int, 
 // applyTurns has the reconciler apply a batch and verify the result. It marks the host as needing a full sync, except
 // for paths: their reconciler syncs each change itself, so that writing one file does not wait for every disk.
 func (x *executor) applyTurns(ctx context.Context, b *batch) (failed int, err error) {
-	x.guard.cached = checkResults{}
+	x.guard.forgetResults()
 	if b.turns[0].Sort != port.PathSort {
 		defer x.beginHostWrite()()
 	}

@@ -6,50 +6,174 @@ import (
 	"slices"
 	"time"
 
+	"golem/internal/traits"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/checks"
+	"golem/reconcilers/port"
 )
 
-// runChecks runs a leaf's due checks, and waits until the units that it started have stayed up. If a unit had to be
-// restarted meanwhile, the checks that had already passed run again.
-func (x *executor) runChecks(ctx context.Context, leaf string) error {
-	restarts := x.watch.restarts
-	early, err := x.runDueChecks(ctx, leaf)
-	if err != nil {
-		return err
-	}
-	x.scheduler.share()
-	if err := x.awaitUnits(ctx, leaf); err != nil || x.watch.restarts == restarts {
-		return err
-	}
-	return x.repeatChecks(ctx, leaf, early)
+// A check must judge the new server, but old workers and caches go on answering for a while after a change. So a pass
+// counts only if golem has asked after the leaf's watch, and after the leaf's lastChanges are stays_up old.
+
+// lastChanges has the times of a leaf's newest changes that no watch covers.
+type lastChanges struct {
+	start time.Time // a program has started or restarted a server; this delays every check
+	other time.Time // this delays only the checks over the network
 }
 
-// runDueChecks runs a leaf's due checks. It returns those that passed while units were still starting.
-func (x *executor) runDueChecks(ctx context.Context, leaf string) (early []plan.Check, err error) {
-	for _, c := range x.plan.ChecksOf(leaf) {
-		if c.Left || !x.triggers.IsDue(checkIDOf(c)) {
-			continue
+// recordChanges records the time of applied turns, unless their kind watches by itself.
+func (x *executor) recordChanges(leaf string, turns []*port.Turn) {
+	for _, t := range turns {
+		kind := traits.Of(keyOfTurn(t).Kind())
+		if (t.Acts || t.Deferred != nil) && !kind.WatchesStarts {
+			x.recordChange(leaf, kind.Images != nil || slices.ContainsFunc(t.Units, loadsSettings))
 		}
-		if !c.Skipped && x.guard.canFailLeaf(c) {
-			if err := x.runCheck(ctx, leaf, c); err != nil {
-				return nil, err
-			}
-			x.report.leaf(leaf).passedChecks++
-			x.watch.passed = append(x.watch.passed, c)
-			if !x.world.Started.Empty() {
-				early = append(early, c)
-			}
+	}
+}
+
+func loadsSettings(e port.UnitEffect) bool {
+	return e.Todo == "" && slices.Contains([]string{"start", "restart", "reload"}, e.Do)
+}
+
+func (x *executor) recordChange(leaf string, startsServer bool) {
+	last := x.lastChanges[leaf]
+	if last.other = x.record.now(); startsServer {
+		last.start = last.other
+	}
+	x.lastChanges[leaf] = last
+}
+
+// timeUntilFresh returns how long an old server or a cache may still answer one of some checks.
+func (x *executor) timeUntilFresh(all []plan.Check) (left time.Duration) {
+	for _, c := range all {
+		changed := x.lastChanges[c.Leaf].start
+		if checks.AsksNetwork(c.Glyph) {
+			changed = x.lastChanges[c.Leaf].other
 		}
+		if !changed.IsZero() {
+			left = max(left, x.world.UpTime-x.record.now().Sub(changed))
+		}
+	}
+	return left
+}
+
+// runChecks waits until the running leaf's units have stayed up, and then runs the due checks of some leaves.
+func (x *executor) runChecks(ctx context.Context, leaves ...string) error {
+	due := x.dueChecks(leaves)
+	counted := slices.DeleteFunc(slices.Clone(due), func(c plan.Check) bool { return checks.IsMonitor(c.Glyph) && !x.guard.passedBefore(c) })
+	own := slices.DeleteFunc(slices.Clone(counted), func(c plan.Check) bool { return !x.guard.canFailLeaf(c) })
+	restarts := x.watch.restarts
+	watched := x.lookEarly(ctx, own)
+	if err := x.awaitFreshAnswers(ctx, leaves[0], counted); err != nil { // the end of the run asks the other monitors
+		return err
+	}
+	for _, c := range own {
+		if x.isInGroup {
+			x.useRetryOf(c.Leaf)
+		}
+		asked := c
+		if slices.Contains(watched, c) && x.watch.restarts == restarts {
+			asked.Glyph = checks.WithoutWait(c.Glyph)
+		}
+		if err := x.runCheck(ctx, c, asked); err != nil {
+			return err
+		}
+		x.report.leaf(c.Leaf).passedChecks++
+		x.watch.passed = append(x.watch.passed, c)
 		x.triggers.Clear(checkIDOf(c))
 	}
-	return early, nil
+	for _, c := range due {
+		x.triggers.Clear(checkIDOf(c))
+	}
+	x.scheduler.share()
+	return nil
 }
 
-func (x *executor) repeatChecks(ctx context.Context, leaf string, passed []plan.Check) error {
+// dueChecks returns the checks that the leaves must run now, and drops those that cannot run on this host.
+func (x *executor) dueChecks(leaves []string) (due []plan.Check) {
+	for _, leaf := range leaves {
+		for _, c := range x.plan.ChecksOf(leaf) {
+			switch {
+			case c.Left || !x.triggers.IsDue(checkIDOf(c)):
+			case c.Skipped:
+				x.triggers.Clear(checkIDOf(c))
+			default:
+				due = append(due, c)
+			}
+		}
+	}
+	return due
+}
+
+// useRetryOf gives a group the attempts and the timeout of one of its leaves. The group keeps its longest watch.
+func (x *executor) useRetryOf(leaf string) {
+	upTime := x.world.UpTime
+	x.retrier.usePolicy(x.world, leaf, x.policyOf(leaf))
+	x.world.UpTime = upTime
+}
+
+// lookEarly uses the time of the watch, and never fails the leaf. It runs the checks that watch a unit, and returns those
+// that pass. An open leaf also asks its other checks, and lets the next leaf begin only if all pass, so that one mistake
+// does not reach many servers.
+func (x *executor) lookEarly(ctx context.Context, all []plan.Check) (watched []plan.Check) {
+	hasWait := !x.world.Started.Empty() || x.timeUntilFresh(all) > 0
+	if len(all) > 0 && !hasWait {
+		return nil
+	}
+	for _, c := range all {
+		if !checks.Waits(c.Glyph) && !x.scheduler.mayShare() {
+			continue
+		}
+		if !x.passesSoon(ctx, c) {
+			return watched
+		}
+		if checks.Waits(c.Glyph) {
+			watched = append(watched, c)
+		}
+	}
+	x.scheduler.share()
+	return watched
+}
+
+// passesSoon asks a check. Just after a start or reload, a check over the network looks again a few times, because the
+// server may not listen yet.
+func (x *executor) passesSoon(ctx context.Context, c plan.Check) bool {
+	const firstPause, longestGrace = 50 * time.Millisecond, 2 * time.Second
+	defer x.events.beginActivity(checkActivity(c))()
+	err := checks.Run(ctx, x.world, c.Glyph)
+	if x.world.Started.Empty() || !checks.AsksNetwork(c.Glyph) {
+		return err == nil
+	}
+	grace := min(x.world.UpTime*2/3, longestGrace)
+	for pause := firstPause; err != nil && x.record.now().Sub(x.watch.lastStart)+pause <= grace; pause *= 2 {
+		isUnitDown := reconcilers.Services.Look(ctx, x.world, x.world.Started.Units)[0].Err != nil
+		if isUnitDown || x.scheduler.sleep(ctx, pause) != nil {
+			break
+		}
+		err = checks.Run(ctx, x.world, c.Glyph)
+	}
+	return err == nil
+}
+
+// awaitFreshAnswers waits until the running leaf's units have stayed up, and no old server or cache answers the checks.
+func (x *executor) awaitFreshAnswers(ctx context.Context, leaf string, all []plan.Check) error {
+	if err := x.awaitUnits(ctx, leaf); err != nil {
+		return err
+	}
+	left := x.timeUntilFresh(all)
+	if left <= 0 {
+		return nil
+	}
+	defer x.events.beginActivity(Activity{Leaf: leaf})()
+	defer x.world.Host.Waiting("until no cache answers the checks")()
+	defer x.guard.forgetResults()
+	return x.scheduler.sleep(ctx, left)
+}
+
+func (x *executor) repeatChecks(ctx context.Context, passed []plan.Check) error {
 	for _, c := range passed {
-		if err := x.runCheck(ctx, leaf, c); err != nil {
+		if err := x.runCheck(ctx, c, c); err != nil {
 			return err
 		}
 	}
@@ -60,67 +184,22 @@ func (x *executor) repeatChecks(ctx context.Context, leaf string, passed []plan.
 // monitor = true must have passed before the run, on_worse must differ from "ignore", and its leaf must be the only one
 // that changes the host (a later leaf might make the check pass).
 func (g *healthGuard) canFailLeaf(c plan.Check) bool {
-	if !checks.IsMonitor(c.Glyph) {
-		return true
-	}
-	return g.onWorse() != ignoreWorse && g.isOnlyChangingLeaf(c.Leaf) &&
-		slices.ContainsFunc(g.baseline.Before.Checks, func(passed appliedCheck) bool { return passed.equals(c.Glyph) })
+	return !checks.IsMonitor(c.Glyph) || (g.isOnlyChangingLeaf(c.Leaf) && g.passedBefore(c))
 }
 
-// runCheck runs a check, with retries. After a failed attempt it waits for the leaf's units first: a service may need
-// that time to answer, and a unit's error is more helpful than the check's.
-func (x *executor) runCheck(ctx context.Context, leaf string, c plan.Check) error {
-	// Wait for the started units first if the check gets only one attempt. Do the same for monitor = true, because a
-	// service's old workers could pass the check just after a reload.
-	if x.retrier.policy.MaxAttempts == 1 || checks.IsMonitor(c.Glyph) {
-		if err := x.awaitUnits(ctx, leaf); err != nil {
-			return err
-		}
-	}
-	text, description := checks.Text(c.Glyph), checks.Description(c.Glyph)
-	x.events.emit(Event{Type: "checking", Leaf: leaf, Message: text, Description: description})
-	defer x.events.beginActivity(Activity{Leaf: leaf, What: "check " + cmp.Or(description, text)})()
-	var unitErr error
-	err := x.retry(ctx, leaf, "", func() error {
-		err := x.attemptCheck(ctx, c)
-		if err == nil {
-			x.guard.cached.passed = append(x.guard.cached.passed, c.Glyph)
-			return nil
-		}
-		if !x.world.Started.Empty() || !x.watch.apart.isEmpty() {
-			err = &notReadyError{err}
-		}
-		if unitErr = x.awaitUnits(ctx, leaf); unitErr != nil {
-			return nil // stop retrying; unitErr is returned below
-		}
-		return err
+func checkActivity(c plan.Check) Activity {
+	return Activity{Leaf: c.Leaf, What: "check " + cmp.Or(checks.Description(c.Glyph), checks.Text(c.Glyph))}
+}
+
+// runCheck runs a declared check with retries, in the form asked.
+func (x *executor) runCheck(ctx context.Context, declared, asked plan.Check) error {
+	x.events.emit(Event{Type: "checking", Leaf: declared.Leaf, Message: checks.Text(declared.Glyph), Description: checks.Description(declared.Glyph)})
+	defer x.events.beginActivity(checkActivity(declared))()
+	err := x.retry(ctx, declared.Leaf, "", func() error {
+		return x.guard.starts.attempt(ctx, x.world, x.retrier.policy, x.scheduler.sleep, func() error { return checks.Run(ctx, x.world, asked.Glyph) })
 	})
-	return cmp.Or(unitErr, err)
-}
-
-// attemptCheck makes one attempt at a check. Just after a start or reload, a check over the network looks again a few
-// times, because the server may not listen yet, or its old workers may still answer. A retry block gets exactly its attempts.
-func (x *executor) attemptCheck(ctx context.Context, c plan.Check) error {
-	const firstPause, longestGrace = 50 * time.Millisecond, 2 * time.Second
-	err := checks.Run(ctx, x.world, c.Glyph)
-	if x.world.Started.Empty() || x.retrier.isExplicit || !slices.Contains(networkChecks, c.Glyph.Kind) {
-		return err
-	}
-	grace := min(x.world.UpTime*2/3, longestGrace)
-	for pause := firstPause; err != nil && x.record.now().Sub(x.watch.lastStart)+pause <= grace; pause *= 2 {
-		isUnitDown := reconcilers.Services.Look(ctx, x.world, x.world.Started.Units)[0].Err != nil
-		if isUnitDown || x.scheduler.sleep(ctx, pause) != nil {
-			break
-		}
-		err = checks.Run(ctx, x.world, c.Glyph)
+	if err == nil {
+		x.guard.cached.passed = append(x.guard.cached.passed, declared.Glyph)
 	}
 	return err
 }
-
-// networkChecks are the kinds of check that only ask a server, and so are safe to repeat.
-var networkChecks = []string{"http", "tcp", "tls"}
-
-// A notReadyError is the failure of a check while the leaf's units were still starting.
-type notReadyError struct{ error }
-
-func (e *notReadyError) Unwrap() error { return e.error }

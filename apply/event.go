@@ -36,8 +36,6 @@ type Event struct {
 	// Did is the verb to show for "enacted". Why is the log line that explains "retrying" or "failed".
 	Did plan.Verb `json:"-"`
 	Why string    `json:"-"`
-	// Early is true for "retrying" if a check merely ran before its service was ready.
-	Early bool `json:"-"`
 	// Repeats is true for "retrying" if the attempt failed with the error of the first one.
 	Repeats bool `json:"-"`
 	// More is true if another event follows immediately, so that both can be written together.

@@ -36,6 +36,7 @@ type executor struct {
 
 	history           leafHistory
 	unfinishedLeaves  map[string]*leafProgress // split leaves that have finished a part, by path
+	lastChanges       map[string]lastChanges   // by leaf
 	blockedResources  map[string]string        // record key -> the leaf whose change to it could not be undone
 	failedUndos       undoFailures             // from earlier runs; shared with the engine, which reports them
 	commandUndoLeaves []*plan.Leaf             // leaves that drop a command glyph with an undo; set lazily
@@ -51,7 +52,7 @@ func newExecutor(planned planResult, record *runRecord, report *Report, events *
 		triggers:  newTriggerQueue(planned.plan, newDueSet(record.Lineage, planned.due), writer),
 		paths:     neededPaths{plan: planned.plan, world: planned.world}, shared: newSharedKeys(), changes: newChangeTracker(),
 		history:          newLeafHistory(record.triggers.Ties),
-		unfinishedLeaves: map[string]*leafProgress{}, blockedResources: map[string]string{},
+		unfinishedLeaves: map[string]*leafProgress{}, lastChanges: map[string]lastChanges{}, blockedResources: map[string]string{},
 	}
 	x.scheduler, x.undoer = x.retrier.scheduler, newUndoer(planned.world, store, writer, &x.retrier)
 	x.world.Due = x.triggers.Queue
@@ -176,7 +177,7 @@ func (x *executor) retry(ctx context.Context, leaf string, key scrolls.Key, atte
 }
 
 func (x *executor) beginHostWrite() (end func()) {
-	x.guard.cached = checkResults{}
+	x.guard.forgetResults()
 	return markUnsynced(x.world.Host)
 }
 

@@ -45,6 +45,9 @@ type checkResults struct {
 	messages                    []string
 }
 
+// forgetResults drops the cached results, because the host has changed, or a change has just taken effect.
+func (g *healthGuard) forgetResults() { g.cached = checkResults{} }
+
 // runPolicy returns the policy for the whole run. A rollback or destroy may have no scroll, so it gets the host's
 // policy combined with the last apply's, and any on_worse other than "ignore" becomes "report".
 func runPolicy(o Options, p *plan.Plan) (scrolls.Policy, error) {
@@ -82,6 +85,7 @@ func (g *healthGuard) recordBaseline(ctx context.Context, o Options) error {
 	scope.All, scope.Ignore = scope.All || o.Reboots, policy.IgnoredChecks()
 	if policy.OnWorse == ignoreWorse && !o.Reboots {
 		checks.IgnoreConfigTests(g.host, scope.Ignore)
+		g.noteServers(nil)
 		return nil
 	}
 	defer g.events.beginActivity(Activity{What: "looking at what works on the host"})()
@@ -95,11 +99,30 @@ func (g *healthGuard) recordBaseline(ctx context.Context, o Options) error {
 	}
 	before := g.passingChecks(ctx, applied, scope)
 	g.baseline = &baseline{Boot: g.host.BootID(), OnWorse: policy.OnWorse, Before: before, Expected: expectedEffects(g.report)}
+	g.noteServers(&before)
 	g.report.Notes = append(g.report.Notes, before.BuiltIn.Unseen...)
 	if n := len(applied) - len(before.Checks); n > 0 && g.plan.Upgrade != nil {
 		g.report.Notes = append(g.report.Notes, plan.Count(n, "check", "checks")+" failed before this run, and did not count: golem check shows why.")
 	}
 	return ctx.Err()
+}
+
+// noteServers records where the units listen that the run may restart, if a check may have to wait for one of them.
+func (g *healthGuard) noteServers(before *passedChecks) {
+	hasOtherChecks := before != nil && len(before.Checks) > 0
+	if len(g.plan.AllChecks) == 0 && !hasOtherChecks {
+		return
+	}
+	units := unitsStartedBy(g.plan)
+	if before != nil && before.BuiltIn.Scope.All { // a package's script or a command may restart any service
+		units = append(units, before.BuiltIn.Running()...)
+	}
+	g.starts = recordServers(g.host, units)
+}
+
+// passedBefore reports whether a check of the scroll is in the baseline, and counts.
+func (g *healthGuard) passedBefore(c plan.Check) bool {
+	return g.onWorse() != ignoreWorse && slices.ContainsFunc(g.baseline.Before.Checks, func(passed appliedCheck) bool { return passed.equals(c.Glyph) })
 }
 
 // relevantChecks lists the checks of all applied scrolls that may have to pass after the run. The changing map holds

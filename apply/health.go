@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -105,6 +104,7 @@ type healthChecker struct {
 	upTime time.Duration // how long a restarted unit must stay up
 	// warmUp is the minimum time for which a scroll's check is retried. If it is 0, check "unit" does not wait.
 	warmUp time.Duration
+	starts *slowStarts // the units for which a failing check may wait
 }
 
 // warmUpTime is the warm-up after a boot or an upgrade: caches are cold, and many services start at once.
@@ -141,6 +141,7 @@ func (c healthChecker) brokenChecks(ctx context.Context, before passedChecks, ex
 	defer w.Close()
 	worse, notes = before.BuiltIn.Worse(ctx, w, expected)
 	for i, err := range runInParallel(before.Checks, func(check appliedCheck) error { return c.runWithRetries(ctx, check, until) }) {
+		slow, isSlow := errors.AsType[*slowStartError](err)
 		if err != nil { // retry it alone, in case parallel checks interfered with each other
 			err = c.runOnce(ctx, before.Checks[i])
 		}
@@ -148,6 +149,9 @@ func (c healthChecker) brokenChecks(ctx context.Context, before passedChecks, ex
 			cause := failed.Err.Error()
 			if failed.Description != "" {
 				cause = fmt.Sprintf(`"%s" does not hold: %s`, failed.Description, cause)
+			}
+			if isSlow {
+				cause += "; " + slow.why()
 			}
 			worse = append(worse, checks.Failure{Check: before.Checks[i].name(), Cause: c.host.Secrets.RedactMessage(cause)})
 		}
@@ -190,9 +194,8 @@ func (c healthChecker) runOnce(ctx context.Context, check appliedCheck) error {
 	w, g := c.newWorld(), check.Glyph.Glyph
 	defer w.Close()
 	w.Timeout = cmp.Or(check.Policy.Timeout, w.Timeout)
-	if g.Kind == "unit" && c.warmUp == 0 {
-		g = &scrolls.Glyph{Kind: g.Kind, Key: g.Key, Secret: g.Secret, Attrs: maps.Clone(g.Attrs)}
-		g.Attrs["for"] = "0s"
+	if c.warmUp == 0 {
+		g = checks.WithoutWait(g)
 	}
 	return checks.Run(ctx, w, g)
 }
@@ -201,8 +204,13 @@ func (c healthChecker) runOnce(ctx context.Context, check appliedCheck) error {
 func (c healthChecker) runWithRetries(ctx context.Context, check appliedCheck, until time.Duration) error {
 	h, policy := c.host, cmp.Or(check.Policy.Retry, scrolls.BuiltinPolicy.Retry)
 	began, delay := checks.Uptime(h), min(policy.BaseDelay, policy.MaxDelay)
+	w := c.newWorld()
+	defer w.Close()
 	for attempt := 1; ; attempt++ {
-		err := c.runOnce(ctx, check)
+		err := c.starts.attempt(ctx, w, policy, h.Wait, func() error { return c.runOnce(ctx, check) })
+		if errors.As(err, new(*slowStartError)) {
+			return err
+		}
 		now, pause := checks.Uptime(h), delay
 		if attempt >= policy.MaxAttempts || now+delay-began > policy.MaxElapsed {
 			if now >= until {
@@ -283,7 +291,7 @@ func (rc *recoverer) checkAfterUndo(ctx context.Context, run int64, leaves []sta
 		return after, nil
 	}
 	defer rc.events.beginActivity(Activity{What: "checking that the host still works"})()
-	c := healthChecker{host: rc.host, upTime: scrolls.BuiltinPolicy.UpTime()}
+	c := healthChecker{host: rc.host, upTime: scrolls.BuiltinPolicy.UpTime(), starts: unrecordedServers(rc.began, b.Before.BuiltIn.Running())}
 	started := c.restartFailedUnits(ctx, b.Before, expected)
 	worse, notes := c.brokenChecks(ctx, b.Before.withoutReplaced(leaves), expected)
 	rc.unitActions.addStarts(started)

@@ -166,29 +166,19 @@ func (g *leafGroup) write(ctx context.Context, leaf *plan.Leaf) error {
 func (g *leafGroup) verify(ctx context.Context) error {
 	x := g.x
 	longest := slices.MaxFunc(g.written, func(a, b writtenLeaf) int { return cmp.Compare(a.leaf.Policy.UpTime(), b.leaf.Policy.UpTime()) })
-	usePolicyOf := func(leaf *plan.Leaf) {
-		x.retrier.usePolicy(x.world, leaf.Path, leaf.Policy)
-		x.world.UpTime = longest.leaf.Policy.UpTime()
-	}
+	x.world.UpTime = longest.leaf.Policy.UpTime()
 	x.monitor.BeginLeaf()
 	x.beginUnitWatch(g.leaves[0].Policy)
 	var paths []string
 	for _, w := range g.written {
 		paths = append(paths, w.leaf.Path)
-		usePolicyOf(w.leaf)
+		x.useRetryOf(w.leaf.Path)
 		if err := x.runTriggers(ctx, w.leaf.Path, &w.done); err != nil {
 			return err
 		}
 	}
 	x.scheduler.awaitServers(ctx, x.world.UpTime)
-	for _, w := range g.written {
-		usePolicyOf(w.leaf)
-		if _, err := x.runDueChecks(ctx, w.leaf.Path); err != nil {
-			return err
-		}
-	}
-	x.scheduler.share()
-	if err := x.awaitUnits(ctx, paths[0]); err != nil {
+	if err := x.runChecks(ctx, paths...); err != nil {
 		return err
 	}
 	return x.verifyEnd(ctx, paths...)

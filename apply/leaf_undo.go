@@ -153,7 +153,7 @@ func (x *executor) undoLeafSteps(ctx context.Context, leaf string, steps []*stat
 func (x *executor) restoreLeafSteps(ctx context.Context, leaf string, steps []*state.Step, finished int, failure error) *undoRequest {
 	if len(steps) > 0 {
 		defer x.events.beginActivity(Activity{Leaf: leaf, What: "undoing it"})()
-		x.guard.cached = checkResults{}
+		x.guard.forgetResults()
 	}
 	x.monitor.Undo(ctx, steps, failure)
 	u := &undoRequest{steps: steps, cause: causeLeafFailed, failure: failure, finishedSteps: finished}
@@ -168,7 +168,7 @@ func (x *executor) awaitUndo(ctx context.Context, leaf string, u *undoRequest) {
 	if !u.watch.isEmpty() {
 		defer x.events.beginActivity(Activity{Leaf: leaf, What: "undoing it"})()
 		u.watch.await(context.WithoutCancel(ctx))
-		x.guard.cached = checkResults{}
+		x.guard.forgetResults()
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"golem/internal/due"
 	"golem/plan"
 	"golem/reconcilers"
+	"golem/reconcilers/checks"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/state"
@@ -126,7 +127,7 @@ func (x *executor) schedule(ctx context.Context, work *lightWork, isFollowed fun
 	s := x.scheduler
 	isGoingWell := func() bool { return ctx.Err() == nil && s.err == nil && !s.open.HasFailed() }
 	for work != nil && isGoingWell() && x.world.Host.Systemd() {
-		hasWatchToShare := !s.open.IsEmpty() || (len(work.units) > 0 && isFollowed())
+		hasWatchToShare := !s.open.IsEmpty() || (x.hasWait(work) && isFollowed())
 		if !hasWatchToShare || len(x.report.failedNeeds(work.needs())) > 0 {
 			break
 		}
@@ -145,6 +146,13 @@ func (x *executor) schedule(ctx context.Context, work *lightWork, isFollowed fun
 		return err
 	}
 	return run()
+}
+
+// hasWait reports whether light work ends with the watch of a unit, or with the wait before a check over the network.
+func (x *executor) hasWait(work *lightWork) bool {
+	return len(work.units) > 0 || slices.ContainsFunc(x.plan.AllChecks, func(c plan.Check) bool {
+		return checks.AsksNetwork(c.Glyph) && slices.ContainsFunc(work.leaves, func(l *plan.Leaf) bool { return l.Path == c.Leaf })
+	})
 }
 
 // footprintOf lists the leaves, paths and units that light work touches. A leaf changes itself, and uses the leaves that it
@@ -248,5 +256,5 @@ func (x *executor) awaitEarlierLeaves(ctx context.Context, leaves []string) erro
 	if err := x.awaitUnits(ctx, leaf); err != nil {
 		return err
 	}
-	return x.repeatChecks(ctx, leaf, x.watch.passed)
+	return x.repeatChecks(ctx, x.watch.passed)
 }

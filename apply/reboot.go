@@ -271,7 +271,7 @@ func (r *Rebooter) brokenChecks(ctx context.Context, before passedChecks) (failu
 		return nil, 0, err
 	}
 	plan.LearnSecrets(&r.Host.Secrets, nil, snap, nil)
-	c := healthChecker{host: r.Host, upTime: scrolls.BuiltinPolicy.UpTime(), warmUp: warmUpTime}
+	c := healthChecker{host: r.Host, upTime: scrolls.BuiltinPolicy.UpTime(), warmUp: warmUpTime, starts: unrecordedServers(0, before.BuiltIn.Running())}
 	expected := checks.Expected{CleanStopCounts: true, Rebooted: true}
 	builtIn, _ := c.brokenChecks(ctx, passedChecks{BuiltIn: before.BuiltIn}, expected) // discard the remarks: no user watches a boot
 	own, _ := c.brokenChecks(ctx, passedChecks{Checks: before.Checks}, expected)

@@ -53,6 +53,7 @@ type recoverer struct {
 	retrier  *retrier
 	run      state.Run       // the current invocation, under which an automatic rollback is journaled
 	scroll   *scrolls.Scroll // may be nil
+	began    time.Duration   // the host's uptime before the first undo
 	applying string          // the lineage that this invocation applies next; "" for none, and for a destroy
 
 	failedUndos undoFailures
@@ -64,7 +65,7 @@ type recoverer struct {
 
 func newRecoverer(o Options, events *emitter) *recoverer {
 	return &recoverer{
-		journal: o.Journal, host: o.Host, events: events, run: o.Run, scroll: o.Scroll, failedUndos: undoFailures{},
+		journal: o.Journal, host: o.Host, events: events, run: o.Run, scroll: o.Scroll, began: checks.Uptime(o.Host), failedUndos: undoFailures{},
 		writer:  &journalWriter{journal: o.Journal, host: o.Host},
 		retrier: newRetrier(o.Host, events, o.clock()), unitActions: unitActions{}, isDown: map[string]bool{},
 	}

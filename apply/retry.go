@@ -115,14 +115,13 @@ func (r *retrier) run(ctx context.Context, leaf string, attempt func() (scrolls.
 		cause, _ := splitDiagnostics(last)
 		r.events.emit(Event{
 			Type: "retrying", Leaf: leaf, Key: string(key), Attempt: tries[key] + 1, Delay: delay.Seconds(), Cause: cause, Why: logCause(last),
-			Message: fmt.Sprintf("%s; trying again in %s", last, delay.Round(time.Millisecond)), Early: errors.As(last, new(*notReadyError)),
-			Repeats: repeats && !errors.As(firstErrors[key], new(*notReadyError)), // an early error is not printed
+			Message: fmt.Sprintf("%s; trying again in %s", last, delay.Round(time.Millisecond)), Repeats: repeats,
 		})
 		if cleanUpErr := cleanUp(err); cleanUpErr != nil {
 			return tries, errors.Join(err, cleanUpErr)
 		}
 		end := r.events.beginActivity(Activity{Leaf: r.leaf, What: "waiting to try again"})
-		heldUp, waitErr := r.scheduler.awaitRetry(ctx, delay, last)
+		heldUp, waitErr := r.scheduler.awaitRetry(ctx, delay)
 		end()
 		r.firstFailure = r.firstFailure.Add(heldUp)
 		if waitErr != nil {

@@ -140,6 +140,9 @@ func (x *executor) runTrigger(ctx context.Context, t plan.Trigger) (steps []*sta
 	if err != nil {
 		return nil, false, &stepError{t.Glyph.Key, err}
 	}
+	if ran && unit == nil && len(steps) == 0 {
+		x.recordChange(t.Leaf, false)
+	}
 	if ran {
 		x.report.leaf(t.Leaf).fireCounts[t.Glyph.Key]++
 		event := triggeredEvent(ctx, x.world.Host, t, action)

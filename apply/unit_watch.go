@@ -62,6 +62,7 @@ func (x *executor) awaitUnits(ctx context.Context, leaf string) error {
 	if !x.watch.apart.isEmpty() {
 		defer x.events.beginActivity(Activity{Leaf: leaf})()
 		x.watch.apart.await(ctx)
+		x.guard.forgetResults()
 	}
 	return nil
 }
@@ -71,6 +72,7 @@ func (x *executor) awaitUnits(ctx context.Context, leaf string) error {
 func (x *executor) awaitOwnUnits(ctx context.Context, leaf string) error {
 	if !x.world.Started.Empty() {
 		defer x.events.beginActivity(Activity{Leaf: leaf})()
+		defer x.guard.forgetResults() // another open leaf's check may have asked this leaf's old server
 		var down port.StartedUnit
 		tries, err := x.retrier.run(ctx, leaf, func() (_ scrolls.Key, err error) {
 			if down.Unit != "" {

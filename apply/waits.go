@@ -2,7 +2,6 @@ package apply
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"golem/internal/services"
@@ -24,10 +23,8 @@ func (s *scheduler) sleep(ctx context.Context, d time.Duration) error {
 }
 
 // awaitRetry waits for the next attempt after a failure. It returns the time by which earlier leaves prolonged the delay.
-func (s *scheduler) awaitRetry(ctx context.Context, delay time.Duration, failure error) (heldUp time.Duration, err error) {
-	if !errors.As(failure, new(*notReadyError)) {
-		s.recordFailure()
-	}
+func (s *scheduler) awaitRetry(ctx context.Context, delay time.Duration) (heldUp time.Duration, err error) {
+	s.recordFailure()
 	if s.current == nil || s.current.isUndoing {
 		return 0, s.sleep(ctx, delay)
 	}
@@ -101,9 +98,12 @@ func (s *scheduler) awaitServers(ctx context.Context, upTime time.Duration) {
 	t.listensAgain = true
 }
 
+// mayShare reports whether the running leaf is open, and its servers listen again.
+func (s *scheduler) mayShare() bool { return s.current != nil && s.current.listensAgain }
+
 // share lets the next leaf begin during the running leaf's next wait.
 func (s *scheduler) share() {
-	if s.current != nil && s.current.listensAgain {
+	if s.mayShare() {
 		s.current.Share()
 	}
 }

@@ -60,7 +60,7 @@ func TestTheOutputPagesPlanIsWhatGolemPrints(t *testing.T) {
 // pages are all Markdown pages of the project.
 func pages(t *testing.T) []string {
 	t.Helper()
-	list := []string{"../../README.md", "../../CONTRIBUTING.md", "../../SECURITY.md"}
+	list := []string{"../../README.md", "../../CHANGELOG.md", "../../CONTRIBUTING.md", "../../SECURITY.md"}
 	for _, dir := range []string{"../../docs", "../../examples"} {
 		err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 			if err == nil && !entry.IsDir() && strings.HasSuffix(path, ".md") {

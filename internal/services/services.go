@@ -5,6 +5,9 @@ package services
 import (
 	"context"
 	"slices"
+	"strconv"
+	"strings"
+	"time"
 
 	"golem/internal/due"
 	"golem/reconcilers/host"
@@ -49,6 +52,20 @@ type Server struct {
 	IsDown   bool     // the unit is a service, and has no process
 	Sockets  []string // the ports and Unix sockets on which the unit listens
 	Programs []string // the executables that hold those sockets
+	// StartedAt is the host's uptime at the start of the unit's oldest process. It is 0 if golem sees no process.
+	StartedAt time.Duration
+}
+
+// HasStartedSince reports whether all processes of the unit began after an uptime.
+func (s Server) HasStartedSince(uptime time.Duration) bool {
+	const tick = 10 * time.Millisecond // the kernel rounds a start down to this
+	return s.StartedAt > 0 && s.StartedAt+tick >= uptime
+}
+
+// HasPort reports whether the unit listens on a TCP port, at any address.
+func (s Server) HasPort(port int) bool {
+	name := strconv.Itoa(port) + "/tcp"
+	return slices.ContainsFunc(s.Sockets, func(socket string) bool { return socket == name || strings.HasSuffix(socket, ":"+name) })
 }
 
 // Listens reports whether the unit has a listening socket.

@@ -32,6 +32,9 @@ type Traits struct {
 	// Units is set for a kind that runs units of the system's systemd. It lists them for the name in a glyph's key, or for a
 	// resource. The first unit is the main one. attrs is nil if the caller needs only that unit.
 	Units func(name string, attrs scrolls.Attrs) []string
+	// WatchesStarts is set for a kind that watches each of its starts for the time in stays_up. A check after a change of any
+	// other kind waits by itself.
+	WatchesStarts bool
 	// Migration is set for a kind that may migrate data (ADR 0195). It returns the arguments that identify a glyph's
 	// migration across hosts, or nil if the glyph is no migration.
 	Migration func(g *scrolls.Glyph) []any

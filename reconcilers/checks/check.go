@@ -275,10 +275,11 @@ func Run(ctx context.Context, w *port.World, g *scrolls.Glyph) error {
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
+	failed := &Error{g.Kind, err, Description(g), refusedPortIn(err)}
 	if len(g.Secret) > 0 {
-		err = errors.New("it does not hold (why is secret)")
+		failed.Err = errors.New("it does not hold (why is secret)")
 	}
-	return &Error{g.Kind, err, Description(g)}
+	return failed
 }
 
 // An Error is the failure of a check, as Run returns it.
@@ -286,6 +287,8 @@ type Error struct {
 	Kind        string
 	Err         error
 	Description string
+
+	refusedPort int
 }
 
 func (e *Error) Error() string {

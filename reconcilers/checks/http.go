@@ -58,11 +58,9 @@ func tryHTTP(ctx context.Context, args arguments, timeout time.Duration) error {
 }
 
 // transportOf returns the transport for an http check of the given host name. It follows the arguments "resolve", "from" and "verify".
+// It keeps no connection, because an old worker would go on serving that connection after a reload.
 func transportOf(args arguments, name string) http.RoundTripper {
-	if args.resolve == "" && args.from == "" && args.verify {
-		return http.DefaultTransport
-	}
-	transport := &http.Transport{DisableKeepAlives: true, Proxy: http.ProxyFromEnvironment}
+	transport := &http.Transport{DisableKeepAlives: true, ForceAttemptHTTP2: true, Proxy: http.ProxyFromEnvironment}
 	dialer := &net.Dialer{}
 	if args.from != "" {
 		dialer.LocalAddr = &net.TCPAddr{IP: net.ParseIP(args.from)}

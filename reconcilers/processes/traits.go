@@ -18,6 +18,8 @@ var _ = traits.Declare(traits.Traits{
 	Path:   traits.Path{Change: traits.NoPath, Changed: traits.CompareStates(filesIn)},
 	InTest: traits.MayUseContainers,
 	Units:  runningUnits,
+
+	WatchesStarts: true,
 })
 
 func asksForStart(g *scrolls.Glyph) bool {

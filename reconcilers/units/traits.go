@@ -14,6 +14,8 @@ var _ = traits.Declare(traits.Traits{
 	Path:   traits.Path{Change: traits.NoPath},
 	InTest: traits.AppliesInTest,
 	Units:  func(name string, _ scrolls.Attrs) []string { return []string{systemd.FullName(name)} },
+
+	WatchesStarts: true,
 })
 
 func asksForStart(g *scrolls.Glyph) bool { return g.Attrs["state"] == "running" }

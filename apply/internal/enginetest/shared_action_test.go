@@ -64,7 +64,7 @@ func TestTheChecksOfAllServedLeavesRunAfterTheAction(t *testing.T) {
 	h.apply(release("1", "1", "1", "1", "1")...)
 	var checked []string
 	h.probe = func(name string) bool {
-		if len(h.events) > 0 { // the look at the host before the run has the checks, too
+		if h.clock >= oneWatch { // an earlier look does not count
 			checked = append(checked, name+" after "+h.loads())
 		}
 		return true

@@ -4,16 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"golem/apply"
-	"golem/reconcilers/checks"
 	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
@@ -143,24 +139,4 @@ func TestUnitsThatAreDeclaredStoppedShareOneWatch(t *testing.T) {
 		t.Errorf("the failure is %+v", f)
 	}
 	h.Is("plain.service", "active")
-}
-
-func TestACheckLooksAgainEarlyWithoutUsingAnAttempt(t *testing.T) {
-	for hasRetryBlock, attempts := range map[bool]int{false: 1, true: 2} {
-		h := newClockHost(t)
-		var hasReloaded atomic.Bool
-		h.onStep = func(string) { hasReloaded.Store(h.clock >= 150*time.Millisecond) }
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			if !hasReloaded.Load() { // an old worker answers
-				w.WriteHeader(http.StatusNotFound)
-			}
-		}))
-		defer server.Close()
-		leaf, attrs := restarted("site", "/fake/run", "1"), scrolls.Attrs{"url": server.URL}
-		leaf.Policy.SetsRetry = hasRetryBlock
-		leaf.Checks = []*scrolls.Glyph{{Kind: "http", Leaf: "site", Attrs: attrs, Key: checks.Kinds[0].KeyOf(attrs)}}
-		if r := h.run(leaf); r.Partial() || r.Leaves[0].Attempts != attempts || (!hasRetryBlock && h.clock != oneWatch) {
-			t.Errorf("with a retry block %t, it is %s after %d attempts and %s", hasRetryBlock, r.Outcome, r.Leaves[0].Attempts, h.clock)
-		}
-	}
 }

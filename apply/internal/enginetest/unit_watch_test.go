@@ -19,8 +19,8 @@ type watchedHost struct {
 	clock time.Duration
 	ran   map[string][]time.Duration
 	said  []string
-	// retries has Early of each event "retrying".
-	retries []bool
+	// retries counts the events "retrying".
+	retries int
 	// probeFrom is the time from which a probe passes.
 	probeFrom time.Duration
 }
@@ -69,7 +69,7 @@ func (h *watchedHost) run(t *testing.T, policy scrolls.Policy, program string, c
 		Tell: func(ev apply.Event) {
 			h.said = append(h.said, ev.Message)
 			if ev.Type == "retrying" {
-				h.retries = append(h.retries, ev.Early)
+				h.retries++
 			}
 		},
 	}, nil)
@@ -79,12 +79,12 @@ func (h *watchedHost) run(t *testing.T, policy scrolls.Policy, program string, c
 	return report
 }
 
-func TestStaysUpWatchesALeafsUnitsConcurrentlyWithItsChecks(t *testing.T) {
-	for staysUp, want := range map[time.Duration]time.Duration{0: 3 * time.Second, 20 * time.Second: 20 * time.Second, -1: 2 * time.Second} {
+func TestStaysUpWatchesALeafsUnitsTogetherBeforeItsChecks(t *testing.T) {
+	for staysUp, want := range map[time.Duration]time.Duration{0: 3 * time.Second, 20 * time.Second: 20 * time.Second, -1: 0} {
 		h := newWatchedHost(t)
 		r := h.run(t, steadyPolicy(func(p *scrolls.Policy) { p.StaysUp = staysUp }), "/fake/run", applytest.CommandCheck("probe", "slow"))
-		if r.Outcome != apply.Settled || h.clock != want {
-			t.Errorf("with StaysUp %s, the leaf is %s after %s, want %s", staysUp, r.Outcome, h.clock, want)
+		if asked := h.ran["probe slow"]; r.Outcome != apply.Settled || !slices.Equal(asked, []time.Duration{want}) {
+			t.Errorf("with StaysUp %s, the leaf is %s after probes at %v, want %s", staysUp, r.Outcome, asked, want)
 		}
 		says := slices.Contains(h.said, "waiting until one.service, two.service and web.service have stayed up for "+want.String())
 		if says != (staysUp >= 0) {
@@ -122,11 +122,11 @@ func TestAServiceGetsTimeToStartBeforeACheckFailsOrACommandUsesIt(t *testing.T) 
 	}
 }
 
-func TestOnlyACheckThatFailsWhileItsServiceStartsIsCalledEarly(t *testing.T) {
+func TestACheckUsesNoAttemptBeforeTheEndOfTheWatch(t *testing.T) {
 	h := newWatchedHost(t)
-	h.probeFrom = 3200 * time.Millisecond
+	h.probeFrom = 3050 * time.Millisecond
 	r := h.run(t, steadyPolicy(nil), "/fake/run", applytest.CommandCheck("probe"))
-	if r.Outcome != apply.Settled || !slices.Equal(h.retries, []bool{true, false}) {
-		t.Errorf("the leaf is %s, and its retries were early: %v", r.Outcome, h.retries)
+	if r.Outcome != apply.Settled || h.retries != 1 || h.ran["probe"][0] != 3*time.Second {
+		t.Errorf("the leaf is %s after %d retries, and probes at %v", r.Outcome, h.retries, h.ran["probe"])
 	}
 }

@@ -35,9 +35,7 @@ func eventText(ev apply.Event) string {
 		text = "checking that " + cmp.Or(ev.Description, ev.Message)
 	case "retrying":
 		text = fmt.Sprintf("attempt %d failed, trying again in %s: %s", ev.Attempt, plan.Seconds(ev.Delay), failureReason(ev))
-		if ev.Early {
-			text = "checking again, now that the units have started"
-		} else if ev.Repeats {
+		if ev.Repeats {
 			text = fmt.Sprintf("attempt %d failed like the first, trying again in %s", ev.Attempt, plan.Seconds(ev.Delay))
 		}
 	case "alive":

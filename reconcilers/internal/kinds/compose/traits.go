@@ -19,6 +19,8 @@ var _ = traits.Declare(traits.Traits{
 	Path:   traits.Path{Change: traits.NoPath},
 	InTest: traits.RunsContainers,
 	Images: imageReader{},
+
+	WatchesStarts: true,
 })
 
 // projectPaths claims the files that golem keeps for a project. A file in a writable mount has only its first content from golem.

@@ -24,6 +24,9 @@ func ServerOf(h *host.Host, unit string) services.Server {
 	}
 	ports, paths := listeningSockets(), listeningUnixSockets(root)
 	for _, p := range processes {
+		if stat, exists := p.Stat(); exists && (s.StartedAt == 0 || stat.StartedAt < s.StartedAt) {
+			s.StartedAt = stat.StartedAt
+		}
 		for _, open := range p.Descriptors(maxDescriptors) {
 			if address := ports[open.Target] + paths[open.Target]; address != "" {
 				s.Sockets = appendNew(s.Sockets, address)
