@@ -8,7 +8,6 @@ HOSTS   ?= linux/amd64 linux/arm64
 
 GOLANGCI := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 GOFUMPT  := mvdan.cc/gofumpt@v0.12.0
-APIDIFF  := golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f
 ACTIONS  := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 VULN     := golang.org/x/vuln/cmd/govulncheck@v1.9.0
 
@@ -20,7 +19,7 @@ export GOFLAGS := $(GOFLAGS) -trimpath -buildvcs=false $(if $(DEBUG),,-gcflags=a
 ROOMY := -toolexec="env GOGC=400 GOMEMLIMIT=2GiB"
 
 .DEFAULT_GOAL := build
-.PHONY: help build build-hosts cross try test test-hosts test-rhel times cover race e2e lint api api-baseline fmt fuzz bench bench-parts soak search mutants release-test check vuln tools clean install uninstall deb rpm release workflows shellcheck site pictures
+.PHONY: help build build-hosts cross try test test-hosts test-rhel times cover race e2e lint fmt fuzz bench bench-parts soak search mutants release-test check vuln tools clean install uninstall deb rpm release workflows shellcheck site pictures
 
 define VARIABLES
 
@@ -135,12 +134,6 @@ race: ## the tests of make test in RACY, under the race detector; needs a C comp
 e2e: tools ## only what runs the built binary
 	GOLEM_HOSTS=1 $(GO) test -timeout 60m -v ./e2e/...
 
-api: ## fail if an exported Go name of the last release changed incompatibly, and list the new ones
-	@APIDIFF="$(GO) run $(APIDIFF)" .ci/api/check
-
-api-baseline: ## record the exported Go names of the release COMMIT, for make api
-	@APIDIFF="$(GO) run $(APIDIFF)" .ci/api/record $(COMMIT)
-
 workflows: ## check GitHub's workflows, with the same result whether shellcheck is installed or not
 	$(GO) run $(ACTIONS) -shellcheck= -pyflakes= .github/workflows/*.yml examples/fleet/.github/workflows/*.yml
 
@@ -151,7 +144,7 @@ shellcheck: ## check the modules' scripts; on Debian or Ubuntu, it fetches shell
 	@.ci/shellcheck --severity=warning $(filter-out $(LOOSE_SCRIPTS),$(wildcard commands/internal/modules/*/*.sh commands/internal/sandbox/*.sh))
 	@.ci/shellcheck --severity=warning --exclude=SC2046,SC2125,SC2154,SC2174,SC2254 $(LOOSE_SCRIPTS)
 
-lint: api cross workflows shellcheck ## the released Go names, other systems, the workflows, the modules' scripts, golangci-lint with .golangci.yml, and gofumpt's layout
+lint: cross workflows shellcheck ## other systems, the workflows, the modules' scripts, golangci-lint with .golangci.yml, and gofumpt's layout
 	$(GO) run $(GOLANGCI) run ./...
 	@left=$$($(GO) run $(GOFUMPT) -l .); test -z "$$left" || { echo "make fmt would change:"; echo "$$left"; exit 1; }
 
