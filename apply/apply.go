@@ -34,6 +34,9 @@ type Options struct {
 	Destroy   bool
 	// Reboots is true if a Rebooter may roll the run back after it has ended.
 	Reboots bool
+	// HasLaterScroll and FollowsChanges place the run among those of a host's several scrolls: another scroll comes next, or an
+	// earlier one has changed the host.
+	HasLaterScroll, FollowsChanges bool
 	// Try runs eligible commands in a sandbox while planning, so that the plan shows the files that they change.
 	Try bool
 	// Refreshed means that data like apt's package lists was already updated for this plan, and is not fetched again.
@@ -98,7 +101,10 @@ func (e *engine) run(ctx context.Context) (*Report, error) {
 	}
 	defer e.close(ctx)
 	if e.plan.Empty() {
-		return e.endEarly(e.finishEmptyPlan())
+		if err := e.finishEmptyPlan(); err != nil {
+			return e.endEarly(err)
+		}
+		return e.endEarly(e.reportBreaks(ctx))
 	}
 	if err := e.approve(ctx); err != nil {
 		return e.endEarly(err)
@@ -139,7 +145,10 @@ func (e *engine) change(ctx context.Context) (*Report, error) {
 	}
 	e.checkAfter(ctx)
 	e.reportEffects(ctx)
-	return e.end(ctx, e.commit())
+	if err := e.commit(); err != nil {
+		return e.end(ctx, err)
+	}
+	return e.end(ctx, e.reportBreaks(ctx))
 }
 
 // An engine holds the state that the phases of one Run share.
@@ -182,7 +191,7 @@ func (e *engine) recover(ctx context.Context) (err error) {
 		}
 	}
 	rc := newRecoverer(e.Options, e.events)
-	if !e.Destroy {
+	if rc.isFollowed = true; !e.Destroy {
 		rc.applying = e.Lineage
 	}
 	if e.report.Recovered, err = rc.recover(ctx); err != nil {
@@ -237,7 +246,8 @@ func (e *engine) start() error {
 	if err != nil {
 		return err
 	}
-	e.record = &runRecord{Run: e.Run, host: e.Host, now: e.Now, triggers: newTriggerLog(e.plan, policy)}
+	ties := newLeafTies(e.plan, policy)
+	e.record = &runRecord{Run: e.Run, host: e.Host, now: e.Now, ties: ties, triggers: newTriggerLog(e.plan, ties)}
 	e.record.Lineage, e.record.Checkout = e.Lineage, cmp.Or(e.Run.Checkout, e.plan.Checkout)
 	if e.Scroll != nil && e.Scroll.Defaulted && e.plan.Revision == 0 {
 		e.record.bindTo = e.Scroll

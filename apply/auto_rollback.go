@@ -253,7 +253,10 @@ func (rc *recoverer) commitRollback(p *plan.Pending, was *state.Revision, r *Ret
 			return err
 		}
 		rev.Run = run
-		return commitAfterUndo(tx, rc.journal, rev, run.Target)
+		if err := commitAfterUndo(tx, rc.journal, rev, run.Target); err != nil {
+			return err
+		}
+		return rememberBreaks(tx, rc.journal, rev, r.health.before, r.Worse)
 	})
 	r.As = rev.Number
 	return err

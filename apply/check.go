@@ -37,6 +37,9 @@ func loadsSettings(e port.UnitEffect) bool {
 }
 
 func (x *executor) recordChange(leaf string, startsServer bool) {
+	if x.skipsCacheWait {
+		return
+	}
 	last := x.lastChanges[leaf]
 	if last.other = x.record.now(); startsServer {
 		last.start = last.other
@@ -95,8 +98,8 @@ func (x *executor) dueChecks(leaves []string) (due []plan.Check) {
 	for _, leaf := range leaves {
 		for _, c := range x.plan.ChecksOf(leaf) {
 			switch {
-			case c.Left || !x.triggers.IsDue(checkIDOf(c)):
-			case c.Skipped:
+			case c.Left || !x.triggers.Waits(checkIDOf(c)):
+			case c.Skipped || x.skipsChecks:
 				x.triggers.Clear(checkIDOf(c))
 			default:
 				due = append(due, c)
@@ -198,8 +201,17 @@ func (x *executor) runCheck(ctx context.Context, declared, asked plan.Check) err
 	err := x.retry(ctx, declared.Leaf, "", func() error {
 		return x.guard.starts.attempt(ctx, x.world, x.retrier.policy, x.scheduler.sleep, func() error { return checks.Run(ctx, x.world, asked.Glyph) })
 	})
-	if err == nil {
-		x.guard.cached.passed = append(x.guard.cached.passed, declared.Glyph)
+	if err != nil {
+		return &failedCheckError{declared, err}
 	}
-	return err
+	x.guard.cached.passed = append(x.guard.cached.passed, declared.Glyph)
+	return nil
 }
+
+// A failedCheckError is the failure of a leaf's check, after its retries.
+type failedCheckError struct {
+	check plan.Check
+	error
+}
+
+func (e *failedCheckError) Unwrap() error { return e.error }

@@ -51,8 +51,11 @@ func (e *engine) commitRevision() error {
 		if err := errors.Join(e.writeUpdates(tx), e.record.journalPending(tx)); err != nil {
 			return err
 		}
-		if err := commitManaged(tx, rev, settings, e.plan.Order(e.report.keepsOldVersion)); err != nil || !e.guard.requiresRollback() {
+		if err := commitManaged(tx, rev, settings, e.plan.Order(e.report.keepsOldVersion)); err != nil {
 			return err
+		}
+		if !e.guard.requiresRollback() {
+			return rememberBreaks(tx, e.Journal, rev, e.guard.baseline, e.report.Worse)
 		}
 		return scheduleRollback(tx, rev, e.report.Worse)
 	})
@@ -272,6 +275,9 @@ func (e *engine) writeUpdates(tx *state.Tx) error {
 	for _, u := range e.plan.Updates {
 		if wasExecuted := e.record != nil; wasExecuted && e.plan.IsShared(u.Key) {
 			continue // each leaf has already journaled its declaration of the shared key
+		}
+		if e.report.undoneKeys[u.Key] {
+			continue // the journal has an older version again
 		}
 		if err := tx.UpdateGlyph(e.Lineage, u.Key, u.Leaf, u.Glyph); err != nil {
 			return err

@@ -53,9 +53,11 @@ func (s *dueSet) clear(id due.ID) func(*state.Tx) error {
 }
 
 // journalAfterUndo clears the triggers and checks that the steps had requested, and marks the failed triggers as due.
+// A failed trigger keeps its row, which leads to the unproven changes.
 func (s *dueSet) journalAfterUndo(tx *state.Tx, steps []*state.Step, failed []failedTrigger) error {
-	for _, d := range s.rows {
-		if slices.ContainsFunc(steps, func(step *state.Step) bool { return step.ID == d.Step }) {
+	for id, d := range s.rows {
+		hasFailed := slices.ContainsFunc(failed, func(f failedTrigger) bool { return f.id == id })
+		if !hasFailed && slices.ContainsFunc(steps, func(step *state.Step) bool { return step.ID == d.Step }) {
 			if err := tx.ClearDue(d); err != nil {
 				return err
 			}
@@ -65,7 +67,9 @@ func (s *dueSet) journalAfterUndo(tx *state.Tx, steps []*state.Step, failed []fa
 		if f.id.Name == "" {
 			continue
 		}
-		if err := tx.SetDue(state.Due{Lineage: s.lineage, Leaf: f.id.Leaf, Name: f.id.Name}); err != nil {
+		d := s.rows[f.id]
+		d.Lineage, d.Leaf, d.Name = s.lineage, f.id.Leaf, f.id.Name
+		if err := tx.SetDue(d); err != nil {
 			return err
 		}
 	}

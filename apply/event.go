@@ -81,7 +81,9 @@ func (e *emitter) emit(ev Event) {
 func (e *emitter) holdEnd(leaf string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.heldEnds[leaf] = nil
+	if _, isHeld := e.heldEnds[leaf]; !isHeld {
+		e.heldEnds[leaf] = nil
+	}
 }
 
 func (e *emitter) releaseEnd(leaf string) {

@@ -49,9 +49,9 @@ func newExecutor(planned planResult, record *runRecord, report *Report, events *
 	x := &executor{
 		planResult: planned, record: record, report: report, events: events, guard: guard, store: store, writer: writer,
 		leafState: leafState{retrier: *newRetrier(record.host, events, record.now)},
-		triggers:  newTriggerQueue(planned.plan, newDueSet(record.Lineage, planned.due), writer),
+		triggers:  newTriggerQueue(planned.plan, newDueSet(record.Lineage, planned.due), writer, guard.isLive),
 		paths:     neededPaths{plan: planned.plan, world: planned.world}, shared: newSharedKeys(), changes: newChangeTracker(),
-		history:          newLeafHistory(record.triggers.Ties),
+		history:          newLeafHistory(record.ties),
 		unfinishedLeaves: map[string]*leafProgress{}, lastChanges: map[string]lastChanges{}, blockedResources: map[string]string{},
 	}
 	x.scheduler, x.undoer = x.retrier.scheduler, newUndoer(planned.world, store, writer, &x.retrier)
@@ -100,10 +100,11 @@ func (x *executor) run(ctx context.Context) error {
 		return err
 	}
 	x.startRest(ctx)
+	err := x.undoLeavesAtFault(ctx)
 	for _, err := range x.removedUnitErrors {
 		x.failFinishedLeaf(plan.WaveLeaf, err)
 	}
-	return nil
+	return err
 }
 
 // runLeaves begins and ends the leaves in order. Light leaves share their watch (open_leaves.go), and the leaves of a

@@ -9,8 +9,10 @@ import (
 	"strings"
 
 	"golem/internal/boot"
+	"golem/internal/lists"
 	"golem/internal/traits"
 	"golem/plan"
+	"golem/reconcilers"
 	"golem/reconcilers/checks"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -19,7 +21,7 @@ import (
 
 // The values of the policy on_worse.
 const (
-	failLeafOnWorse = "" // fail the leaf if no other leaf changes the host; otherwise only report
+	failLeafOnWorse = "" // undo the leaf at fault if golem knows it (worse_fault.go); otherwise only report
 	rollBackOnWorse = "rollback"
 	reportOnWorse   = "report"
 	ignoreWorse     = "ignore"
@@ -35,6 +37,9 @@ type healthGuard struct {
 	changingLeaves map[string]bool // the leaves that change the host
 	// cached holds the results of checks since the run last wrote to the host.
 	cached checkResults
+	// started has the failed units that lookAfterRun has started, and rolledBack the number of undone leaves at that time.
+	started    []string
+	rolledBack int
 }
 
 // checkResults caches recent results, so that the final comparison does not repeat those checks.
@@ -93,6 +98,7 @@ func (g *healthGuard) recordBaseline(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
+	applied = slices.DeleteFunc(applied, func(c appliedCheck) bool { return checks.IsIgnored(scope.Ignore, c.pattern()) })
 	g.upTime, g.changingLeaves = policy.UpTime(), changing
 	for leaf := range changing {
 		g.upTime = min(g.upTime, g.plan.PolicyAt(leaf).UpTime())
@@ -123,6 +129,16 @@ func (g *healthGuard) noteServers(before *passedChecks) {
 // passedBefore reports whether a check of the scroll is in the baseline, and counts.
 func (g *healthGuard) passedBefore(c plan.Check) bool {
 	return g.onWorse() != ignoreWorse && slices.ContainsFunc(g.baseline.Before.Checks, func(passed appliedCheck) bool { return passed.equals(c.Glyph) })
+}
+
+// isLive reports whether the run has looked at a live host, on which a trigger's unit was running.
+func (g *healthGuard) isLive(t plan.Trigger) bool {
+	if g.baseline == nil {
+		return false
+	}
+	unit := reconcilers.Services.UnitOf(t.Sort, t.Resource)
+	_, isActive := g.baseline.Before.BuiltIn.Units[unit]
+	return unit == "" || isActive
 }
 
 // relevantChecks lists the checks of all applied scrolls that may have to pass after the run. The changing map holds
@@ -172,14 +188,18 @@ func (g *healthGuard) isOnlyChangingLeaf(leaf string) bool {
 }
 
 // compare returns the checks that passed before the run and fail now, using cached results where possible. It runs the
-// built-in checks and, if the argument all is true, the scrolls' checks too.
-func (g *healthGuard) compare(ctx context.Context, all bool) []checks.Failure {
+// built-in checks and, if the argument all is true, the scrolls' checks too. The ending leaves count as settled.
+func (g *healthGuard) compare(ctx context.Context, all bool, ending ...string) []checks.Failure {
 	var open passedChecks
 	if !g.cached.ranBuiltIn {
 		open.BuiltIn = g.baseline.Before.BuiltIn
 	}
 	if all && !g.cached.ranScrollChecks {
-		open.Checks = slices.DeleteFunc(g.baseline.Before.withoutReplaced(g.report.leafOutcomes()).Checks, func(c appliedCheck) bool {
+		outcomes := g.report.leafOutcomes()
+		for _, leaf := range ending {
+			outcomes = append(outcomes, state.LeafOutcome{Leaf: leaf, Outcome: Settled})
+		}
+		open.Checks = slices.DeleteFunc(g.baseline.Before.withoutReplaced(outcomes).Checks, func(c appliedCheck) bool {
 			return slices.ContainsFunc(g.cached.passed, c.equals)
 		})
 	}
@@ -187,13 +207,13 @@ func (g *healthGuard) compare(ctx context.Context, all bool) []checks.Failure {
 	if ctx.Err() != nil {
 		return nil
 	}
-	g.cached.ranBuiltIn, g.cached.ranScrollChecks = true, all
+	g.cached.ranBuiltIn, g.cached.ranScrollChecks = true, all || g.cached.ranScrollChecks
 	g.cached.broken, g.cached.messages = append(g.cached.broken, worse...), append(g.cached.messages, notes...)
 	return g.cached.broken
 }
 
-// checkAfterLeaf returns an error if the leaf broke a built-in check or, in an upgrade, any scroll's check. If
-// on_worse is set, or if other leaves change the host too, it only calls checkDowngrades.
+// checkAfterLeaf returns an error if the leaf broke a built-in check or any scroll's check. If on_worse is set, or if other
+// leaves change the host too, it only calls checkDowngrades.
 func (g *healthGuard) checkAfterLeaf(ctx context.Context, leaf string) error {
 	upgrade := g.plan.Upgrade
 	if g.onWorse() != failLeafOnWorse || !g.isOnlyChangingLeaf(leaf) {
@@ -203,7 +223,7 @@ func (g *healthGuard) checkAfterLeaf(ctx context.Context, leaf string) error {
 	if upgrade != nil && len(g.plan.Effects()) > 0 {
 		g.warmUp = warmUpTime
 	}
-	worse := g.compare(ctx, upgrade != nil)
+	worse := g.compare(ctx, true, leaf)
 	switch {
 	case len(worse) == 0 && upgrade != nil:
 		g.report.leaf(leaf).passedChecks += len(g.baseline.Before.Checks)
@@ -211,35 +231,41 @@ func (g *healthGuard) checkAfterLeaf(ctx context.Context, leaf string) error {
 	case len(worse) == 0:
 		return nil
 	case upgrade == nil:
-		return &brokenChecksError{worse, fmt.Sprintf(
-			"this worked before the run; if that is meant, add %q to ignore_checks in the scroll's or the host's policy", worse[0].Check)}
+		return newBrokenChecksError(worse)
 	case upgrade.Back:
 		return g.judgeUpgradeRollback(worse)
 	}
 	return &brokenChecksError{worse, "to find the package, upgrade some at a time: golem upgrade PACKAGE…, or --exclude PACKAGE"}
 }
 
-// checkAfterRun adds the checks that the run broke to the report. It runs even after an interrupt, unless the host is
-// shutting down, because the run may have stopped between two leaves that depend on each other.
+// lookAfterRun returns the checks that the run broke. After an undo, it first starts the units that have failed. It runs
+// even after an interrupt, unless the host is shutting down, because the run may have stopped between two leaves that depend
+// on each other.
+func (g *healthGuard) lookAfterRun(ctx context.Context) []checks.Failure {
+	r, isInterrupted := g.report, ctx.Err() != nil
+	ctx = context.WithoutCancel(ctx)
+	if isInterrupted && g.host.Systemd() && checks.IsShuttingDown(ctx, g.host) {
+		return nil
+	}
+	defer g.events.beginActivity(Activity{What: "checking that the host still works"})()
+	if undone := slices.DeleteFunc(slices.Clone(r.Leaves), func(l *LeafReport) bool { return l.Outcome != RolledBack }); len(undone) > g.rolledBack {
+		g.forgetResults()
+		started := g.restartFailedUnits(ctx, g.baseline.Before, expectedEffects(r))
+		r.unitActions.addStarts(started)
+		g.started, g.rolledBack = lists.Union(g.started, started), len(undone)
+	}
+	return g.compare(ctx, true)
+}
+
+// checkAfterRun adds the checks that the run broke to the report.
 func (g *healthGuard) checkAfterRun(ctx context.Context) {
 	r := g.report
 	if g.onWorse() == ignoreWorse {
 		return
 	}
-	isInterrupted := ctx.Err() != nil
-	ctx = context.WithoutCancel(ctx)
-	if isInterrupted && g.host.Systemd() && checks.IsShuttingDown(ctx, g.host) {
-		return
-	}
-	defer g.events.beginActivity(Activity{What: "checking that the host still works"})()
-	var started []string
-	if slices.ContainsFunc(r.Leaves, func(l *LeafReport) bool { return l.Outcome == RolledBack }) {
-		g.cached, started = checkResults{}, g.restartFailedUnits(ctx, g.baseline.Before, expectedEffects(r))
-		r.unitActions.addStarts(started)
-	}
-	r.Worse = append(r.Worse, g.compare(ctx, true)...)
+	r.Worse = append(r.Worse, g.lookAfterRun(ctx)...)
 	if !g.requiresRollback() { // a rollback runs the checks again, and reports its own messages
-		r.Notes = slices.Concat(r.Notes, describeStarts(started, r.Worse), g.cached.messages)
+		r.Notes = slices.Concat(r.Notes, describeStarts(g.started, r.Worse), g.cached.messages)
 	}
 }
 
@@ -247,6 +273,11 @@ func (g *healthGuard) checkAfterRun(ctx context.Context) {
 type brokenChecksError struct {
 	broken []checks.Failure
 	hint   string
+}
+
+func newBrokenChecksError(broken []checks.Failure) error {
+	return &brokenChecksError{broken, fmt.Sprintf(
+		"this worked before the run; if that is meant, add %q to ignore_checks in the scroll's or the host's policy", broken[0].Pattern())}
 }
 
 func (e *brokenChecksError) Error() string { return strings.Join(failureLines(e.broken), "\n") }

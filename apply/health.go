@@ -66,6 +66,9 @@ func (c appliedCheck) name() string {
 	return fmt.Sprintf("scroll %s, leaf %s: check %s", c.Lineage, c.Leaf, c.Glyph.Kind)
 }
 
+// pattern returns the entry of ignore_checks for the checks of c's leaf.
+func (c appliedCheck) pattern() string { return checks.LeafPattern(c.Leaf) }
+
 // equals reports whether g declares the same check. The key is not enough, because it omits the expected result.
 func (c appliedCheck) equals(g *scrolls.Glyph) bool {
 	content := func(a scrolls.Attrs) []byte { return host.Encode(port.Without(a, "description")) }
@@ -145,18 +148,27 @@ func (c healthChecker) brokenChecks(ctx context.Context, before passedChecks, ex
 		if err != nil { // retry it alone, in case parallel checks interfered with each other
 			err = c.runOnce(ctx, before.Checks[i])
 		}
-		if failed, ok := errors.AsType[*checks.Error](err); ok {
-			cause := failed.Err.Error()
-			if failed.Description != "" {
-				cause = fmt.Sprintf(`"%s" does not hold: %s`, failed.Description, cause)
-			}
+		if f, fails := c.failureOf(before.Checks[i], err); fails {
 			if isSlow {
-				cause += "; " + slow.why()
+				f.Cause += "; " + slow.why()
 			}
-			worse = append(worse, checks.Failure{Check: before.Checks[i].name(), Cause: c.host.Secrets.RedactMessage(cause)})
+			worse = append(worse, f)
 		}
 	}
 	return worse, notes
+}
+
+// failureOf describes the result of a check, unless the check has passed or was interrupted.
+func (c healthChecker) failureOf(check appliedCheck, result error) (f checks.Failure, fails bool) {
+	failed, fails := errors.AsType[*checks.Error](result)
+	if !fails {
+		return f, false
+	}
+	cause := failed.Err.Error()
+	if failed.Description != "" {
+		cause = fmt.Sprintf(`"%s" does not hold: %s`, failed.Description, cause)
+	}
+	return checks.Failure{Check: check.name(), Cause: c.host.Secrets.RedactMessage(cause), Leaf: check.Leaf, Hash: check.contentHash()}, true
 }
 
 // restartFailedUnits tries once to start each unit that ran before and has failed. It returns the units that it started.
@@ -272,6 +284,8 @@ type healthAfterUndo struct {
 	broken           []checks.Failure
 	messages         []string
 	requiresRollback bool // the policy demands a rollback of the whole run
+	before           *baseline
+	isInterim        bool // a run follows, which may mend the checks
 }
 
 // checkAfterUndo restarts the units that have failed since a run began, and compares the host's health with the run's
@@ -279,6 +293,7 @@ type healthAfterUndo struct {
 // removals do not count as damage.
 func (rc *recoverer) checkAfterUndo(ctx context.Context, run int64, leaves []state.LeafOutcome) (after healthAfterUndo, err error) {
 	b, err := readBaseline(rc.journal, run)
+	after.before, after.isInterim = b, rc.isFollowed
 	if b == nil || b.OnWorse == ignoreWorse || !rc.host.Booted {
 		return after, err
 	}
@@ -295,13 +310,16 @@ func (rc *recoverer) checkAfterUndo(ctx context.Context, run int64, leaves []sta
 	started := c.restartFailedUnits(ctx, b.Before, expected)
 	worse, notes := c.brokenChecks(ctx, b.Before.withoutReplaced(leaves), expected)
 	rc.unitActions.addStarts(started)
-	return healthAfterUndo{worse, append(describeStarts(started, worse), notes...), b.OnWorse == rollBackOnWorse && len(worse) > 0}, ctx.Err()
+	after.broken, after.messages = worse, append(describeStarts(started, worse), notes...)
+	after.requiresRollback = b.OnWorse == rollBackOnWorse && len(worse) > 0
+	return after, ctx.Err()
 }
 
 // text formats the result for users. Each sentence starts with a space.
 func (a healthAfterUndo) text() (text string) {
 	if len(a.broken) > 0 {
-		text = " The host is worse than before that run: " + strings.Join(failureLines(a.broken), "; ") + "."
+		lead := map[bool]string{false: " The host is worse than before that run: ", true: " That run has broken: "}[a.isInterim]
+		text = lead + strings.Join(failureLines(a.broken), "; ") + "."
 	}
 	for _, note := range a.messages {
 		text += " " + note

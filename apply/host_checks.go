@@ -89,7 +89,8 @@ func (c *HostChecks) Record(ctx context.Context) *HealthRecord {
 	if c.Policy.OnWorse == ignoreWorse {
 		return nil
 	}
-	now := c.checker.passingChecks(ctx, c.applied, checks.Scope{Ignore: c.Policy.IgnoredChecks()})
+	counted := slices.DeleteFunc(slices.Clone(c.applied), func(check appliedCheck) bool { return checks.IsIgnored(c.Policy.IgnoredChecks(), check.pattern()) })
+	now := c.checker.passingChecks(ctx, counted, checks.Scope{Ignore: c.Policy.IgnoredChecks()})
 	record := &HealthRecord{Boot: c.checker.host.BootID(), BuiltIn: now.BuiltIn}
 	for _, check := range now.Checks {
 		record.Checks = append(record.Checks, check.hash())
@@ -126,7 +127,13 @@ func (c *HostChecks) Compare(ctx context.Context, record *HealthRecord, o Compar
 	return result
 }
 
-// hash identifies a check in the same way as equals.
+// contentHash identifies a check in the same way as equals.
+func (c appliedCheck) contentHash() string {
+	c.Lineage = ""
+	return c.hash()
+}
+
+// hash identifies a check and its scroll.
 func (c appliedCheck) hash() string {
 	content := host.Encode(port.Without(c.Glyph.Attrs, "description"))
 	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%s\n%s\n%s", c.Lineage, c.Glyph.Key, content)))

@@ -83,6 +83,7 @@ type runRecord struct {
 	state.Run
 	host            *host.Host
 	now             func() time.Time
+	ties            *leafTies
 	triggers        triggerLog
 	pendingRollback *plan.Pending   // the rollback of --confirm-within, or nil
 	baseline        *baseline       // the host's health before the run, or nil

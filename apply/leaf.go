@@ -127,6 +127,7 @@ func (x *executor) writeBatch(ctx context.Context, run *leafRun, batch []*port.T
 	if run.failure = x.awaitUnitsIfUsed(ctx, leaf, keyOfTurn(batch[0])); run.failure != nil {
 		return nil
 	}
+	x.recordStarts(batch)
 	steps, failure, err := x.runBatch(ctx, leaf, batch)
 	x.recordUnitStart()
 	if err != nil || failure != nil {

@@ -17,12 +17,14 @@ import (
 
 // A leafGroup applies consecutive leaves that share one reload or restart, and one watch (ADR 0203). Their steps stay
 // intended until that watch is over, so a recovery undoes them all. If anything fails after the shared action, the group
-// undoes its leaves, and applies them one at a time.
+// undoes its leaves, and bisects them for the one to apply alone.
 type leafGroup struct {
 	x             *executor
 	action        *plan.Due
 	leaves, later []*plan.Leaf
 	written       []writtenLeaf // the leaves that wait for the action, in source order
+	isPart        bool          // the leaves are some of a group that has failed
+	isStillDown   bool          // the unit has failed even after the group's undo
 }
 
 // A writtenLeaf is a leaf of a group whose files have passed the unit's configuration test.
@@ -57,23 +59,72 @@ func (x *executor) newLeafGroup(leaves, later []*plan.Leaf) *leafGroup {
 
 // run applies the group. A returned error comes from the journal.
 func (g *leafGroup) run(ctx context.Context) error {
-	x := g.x
-	if !g.mayShare(ctx) {
-		return g.runOneAtATime(ctx)
+	for len(g.leaves) > 1 && g.mayShare(ctx) {
+		works, err := g.try(ctx)
+		if works || err != nil {
+			return err
+		}
+		if !g.mayBisect(ctx) {
+			break
+		}
+		if g, err = g.applyUpToFault(ctx); err != nil {
+			return err
+		}
 	}
+	return g.runOneAtATime(ctx)
+}
+
+// try applies the leaves with one action, and undoes them if anything fails after that action.
+func (g *leafGroup) try(ctx context.Context) (works bool, err error) {
+	x := g.x
 	versions := maps.Clone(x.shared.versions)
 	failure, err := g.share(ctx)
 	switch {
 	case err != nil:
-		return err
+		return false, err
 	case failure == nil:
-		return g.commit()
+		return true, g.commit()
 	}
 	x.shared.versions = versions
-	if err := g.undo(failure); err != nil {
-		return err
+	return false, g.undo(failure)
+}
+
+// mayBisect reports whether a leaf of the failed group is at fault, and each part of the group would fire the action.
+// Leaves without a trigger leave the action to the leaf that has one, whose faultSearch bisects them.
+func (g *leafGroup) mayBisect(ctx context.Context) bool {
+	return ctx.Err() == nil && !g.isStillDown && !slices.ContainsFunc(g.written, func(w writtenLeaf) bool {
+		return len(w.done) > 0 && !slices.ContainsFunc(g.action.Serves, func(id due.ID) bool { return id.Leaf == w.leaf.Path })
+	})
+}
+
+// part returns the group of the leaves [from, to).
+func (g *leafGroup) part(from, to int) *leafGroup {
+	return &leafGroup{x: g.x, action: g.action, leaves: g.leaves[from:to], later: g.after(to - 1), isPart: true}
+}
+
+// applyUpToFault applies the undone leaves up to the first that fails alone, and returns the group of the others.
+func (g *leafGroup) applyUpToFault(ctx context.Context) (rest *leafGroup, err error) {
+	x, next, hasFailedTwice := g.x, 0, false
+	_, isFound, err := bisect(len(g.leaves), func(from, to int) (works, isOver bool, err error) {
+		some := g.part(from, to)
+		if to-from == 1 || !some.mayShare(ctx) {
+			x.hasOneAttempt = hasFailedTwice
+			err = some.runOneAtATime(ctx)
+			next, x.hasOneAttempt = to, false
+			return true, slices.ContainsFunc(some.leaves, func(l *plan.Leaf) bool { return !x.report.hasSucceeded(l.Path) }), err
+		}
+		if works, err = some.try(ctx); works {
+			next = to
+		}
+		hasFailedTwice = hasFailedTwice || !works
+		return works, ctx.Err() != nil, err
+	})
+	if isFound {
+		x.hasOneAttempt = hasFailedTwice
+		err = g.part(next, next+1).runOneAtATime(ctx)
+		next, x.hasOneAttempt = next+1, false
 	}
-	return g.runOneAtATime(ctx)
+	return g.part(next, len(g.leaves)), err
 }
 
 // mayShare reports whether the leaves still only write files, and whether a failed configuration test would be their fault.
@@ -184,20 +235,21 @@ func (g *leafGroup) verify(ctx context.Context) error {
 	return x.verifyEnd(ctx, paths...)
 }
 
-// finalIfShared prevents the retry of a shared action or its watch. The leaves get their retries one at a time.
-func (x *executor) finalIfShared(err error) error {
-	if err == nil || !x.isInGroup {
+// withoutRetry prevents the retry of a unit's action or watch, in a group or where that action only narrows a search. The
+// actions after an undo keep their retries.
+func (x *executor) withoutRetry(err error) error {
+	if err == nil || (!x.isInGroup && !x.hasOneAttempt) {
 		return err
 	}
-	return &sharedActionError{err}
+	return &finalError{err}
 }
 
-// A sharedActionError is the failure of a group's action or watch.
-type sharedActionError struct{ error }
+// A finalError is a failure that gets no retry.
+type finalError struct{ error }
 
-func (e *sharedActionError) Unwrap() error { return e.error }
+func (e *finalError) Unwrap() error { return e.error }
 
-func (*sharedActionError) Retryable() bool { return false }
+func (*finalError) Retryable() bool { return false }
 
 // commit journals the ends of all written leaves in one transaction.
 func (g *leafGroup) commit() error {
@@ -246,6 +298,7 @@ func (g *leafGroup) undo(failure error) error {
 		triggerErr = cmp.Or(triggerErr, f.err)
 	}
 	x.closeNotesAfterUndo(ctx)
+	g.isStillDown = len(u.failedTriggers) > 0
 	if err := x.writer.commit(noExtraWrite); err != nil {
 		return err
 	}
@@ -264,7 +317,7 @@ func (g *leafGroup) reportUndo(u *undoRequest, triggerErr error) error {
 		if !mustEnd {
 			repeated = append(repeated, w.leaf.Path)
 			x.report.leaf(w.leaf.Path).forgetUndo()
-			x.events.emit(Event{Type: "undone", Leaf: w.leaf.Path, Message: "to apply it alone: " + firstLineOf(u.failure)})
+			x.events.emit(Event{Type: "undone", Leaf: w.leaf.Path, Message: "to find the leaf at fault: " + firstLineOf(u.failure)})
 			continue
 		}
 		x.events.leafFailed(x.report, w.leaf.Path, u.failure)
@@ -272,8 +325,8 @@ func (g *leafGroup) reportUndo(u *undoRequest, triggerErr error) error {
 			return err
 		}
 	}
-	if len(repeated) > 1 && !Interrupted(u.failure) {
-		x.report.Notes = append(x.report.Notes, fmt.Sprintf("The shared %s of %s failed, so golem undid those leaves, and applied them one at a time.",
+	if len(repeated) > 1 && !g.isPart && !Interrupted(u.failure) {
+		x.report.Notes = append(x.report.Notes, fmt.Sprintf("The shared %s of %s failed, so golem undid those leaves, and applied them in smaller groups.",
 			g.action.Action, port.SomeNames(repeated)))
 	}
 	return nil

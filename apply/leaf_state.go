@@ -15,6 +15,10 @@ type leafState struct {
 	actedOn    []*due.Unit // the units whose notes the leaf's end closes
 	isRefiring bool        // triggers are firing after an undo
 	isInGroup  bool        // the leaf shares its action with other leaves
+
+	hasOneAttempt  bool // the actions on units get no retries, because they only narrow a search
+	skipsChecks    bool // see suspect.applyAsTrial
+	skipsCacheWait bool // the leaf's checks have passed on the same files in this run
 }
 
 // savedState is the state of a leaf that does not run just now.

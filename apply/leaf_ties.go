@@ -12,7 +12,7 @@ import (
 	"golem/state"
 )
 
-// leafTies decides whether golem may undo a leaf that has ended, because a trigger that it fired has failed. The journal
+// leafTies decides whether golem may undo a leaf that has ended, because it may have broken a unit or a check. The journal
 // stores it, so that a recovery decides alike.
 type leafTies struct {
 	OnWorse string   `json:"on_worse,omitempty"`
@@ -44,13 +44,15 @@ func newLeafTies(p *plan.Plan, policy scrolls.Policy) *leafTies {
 	return ties
 }
 
+const whyKept = `its on_exhaust is "keep"`
+
 // whyStays returns why a leaf must not be undone, or "". applied has the steps of each leaf whose changes are on the host.
 func (t *leafTies) whyStays(leaf string, applied map[string][]*state.Step) string {
 	switch {
 	case t.OnWorse == reportOnWorse || t.OnWorse == ignoreWorse:
 		return `on_worse is "` + t.OnWorse + `"`
 	case slices.Contains(t.Keeps, leaf):
-		return `its on_exhaust is "keep"`
+		return whyKept
 	case whyIrreversible(applied[leaf]) != nil:
 		return "its changes cannot be undone"
 	}
@@ -91,19 +93,16 @@ func restsOn(s, before *state.Step) bool {
 
 // A leafHistory holds the leaves of a run that have ended with their changes on the host.
 type leafHistory struct {
-	ties     *leafTies // nil if no leaf can be undone after its end; finished then stays empty
+	ties     *leafTies
 	finished map[string]*leafRun
-	// isCleared marks a unit and a leaf if a search has ended without a working unit. No later search tries that leaf again.
+	// isCleared marks a unit and a suspect if a search has ended without a working unit. No later search tries that suspect again.
 	isCleared map[[2]string]bool
-	undos     int // counts the finished leaves that were undone
+	undos     int              // counts the suspects that were undone
+	loaded    []*plan.Unproven // the changes of earlier runs that this run has brought to their units
 }
 
 func newLeafHistory(ties *leafTies) leafHistory {
 	return leafHistory{ties: ties, finished: map[string]*leafRun{}, isCleared: map[[2]string]bool{}}
 }
 
-func (h *leafHistory) add(run *leafRun) {
-	if h.ties != nil {
-		h.finished[run.leaf.Path] = run
-	}
-}
+func (h *leafHistory) add(run *leafRun) { h.finished[run.leaf.Path] = run }

@@ -28,6 +28,7 @@ type leafUndo struct {
 // if they are irreversible, or if the policy is on_exhaust = "keep" and the run was not interrupted.
 func (x *executor) undoFailedLeaf(ctx context.Context, run *leafRun) error {
 	x.endUnitWatch()
+	x.hasOneAttempt = false
 	if why := whyIrreversible(run.done); why != nil {
 		run.failure = &irreversibleError{run.failure, why}
 	}
@@ -46,11 +47,14 @@ func (run *leafRun) isKept(ctx context.Context) bool {
 	return isKeptByPolicy || whyIrreversible(run.done) != nil || errors.As(run.failure, new(*irreversibleError))
 }
 
+// undoContext returns the context of an undo, which an interrupt must not end half way.
+func undoContext() context.Context { return unanswered.InUndo(context.Background()) }
+
 // undoLeaf undoes a leaf's steps, fires its triggers again, and waits for its units and for its turn.
 func (x *executor) undoLeaf(run *leafRun) *leafUndo {
 	leaf, steps := run.leaf.Path, slices.Concat(run.done, run.failed)
 	undone := x.scheduler.beginUndo()
-	ctx := unanswered.InUndo(context.Background()) // an interrupt must not end an undo half way
+	ctx := undoContext()
 	x.report.markUndone(leaf, steps)
 	x.report.markFailedGlyph(leaf, run.failure)
 	x.changes.recordLeafOutcome(RolledBack) // a later leaf may be under way

@@ -94,9 +94,10 @@ func (x *executor) plannedTriggers(leaf string) (triggers []plan.Trigger) {
 	return triggers
 }
 
-// lightTriggersOf returns nil unless a leaf has a watch, and all of the given triggers reload or restart units.
+// lightTriggersOf returns nil unless a leaf has a watch, and all of the given triggers reload or restart units. A leaf that
+// may undo an earlier run's change runs alone.
 func (x *executor) lightTriggersOf(leaf *plan.Leaf, triggers []plan.Trigger) *lightWork {
-	if leaf.Policy.UpTime() == 0 {
+	if leaf.Policy.UpTime() == 0 || x.plan.HasUnprovenCause(leaf.Path) {
 		return nil
 	}
 	work := &lightWork{leaves: []*plan.Leaf{leaf}, triggers: triggers}

@@ -279,6 +279,14 @@ func (r revisionList) describeRun(rev *state.Revision) (run PastRun, changes []g
 	if run, changes, err = r.readChanges(rev); err == nil {
 		run.Before, err = r.revisionBefore(rev.Number)
 	}
+	switch {
+	case undoesUnproven(rev) && !run.Changed: // the run has left nothing to roll back
+		run.Before = rev.Number
+	case keepsUnproven(rev):
+		run.Changed = true
+	case r.hasFailedLater(rev) && len(changes) == 0:
+		run.Changed = false
+	}
 	run.IsFirst = run.Before == 0 && r.get(1) != nil
 	return run, changes, err
 }

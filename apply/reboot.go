@@ -308,7 +308,7 @@ func (r *Rebooter) checkFirstBoot(ctx context.Context, reboot *rebootEntry) erro
 		return err
 	}
 	if reboot.NotUndone != "" {
-		return r.saveOutcome(reboot, Failed)
+		return errors.Join(r.saveOutcome(reboot, Failed), r.rememberBreaks(reboot, failures))
 	}
 	reboot.Outcome, reboot.Lineage = RebootUndoing, rev.Lineage
 	pending := &plan.Pending{
@@ -372,7 +372,18 @@ func (r *Rebooter) checkSecondBoot(ctx context.Context, reboot *rebootEntry) err
 	}
 	reboot.StillFailing, reboot.StillFailingChecks, reboot.Checks = failureLines(failures), checkNames(failures), passed
 	reboot.Outcome = RolledBack
-	return errors.Join(r.save(), clearStepLogs(r.Journal, r.Host))
+	return errors.Join(r.save(), r.rememberBreaks(reboot, failures), clearStepLogs(r.Journal, r.Host))
+}
+
+// rememberBreaks journals the checks that stay broken after the reboot of a run.
+func (r *Rebooter) rememberBreaks(reboot *rebootEntry, failures []checks.Failure) error {
+	if reboot.Run == 0 || len(failures) == 0 {
+		return nil
+	}
+	rev := &state.Revision{Lineage: reboot.Lineage, Number: reboot.Revision}
+	return r.Journal.Do(func(tx *state.Tx) error {
+		return rememberBreaks(tx, r.Journal, rev, &baseline{Boot: reboot.Boot, Before: reboot.Before}, failures)
+	})
 }
 
 // A RebootingError means that a run must wait for a reboot, or for the checks after it.

@@ -55,6 +55,8 @@ type recoverer struct {
 	scroll   *scrolls.Scroll // may be nil
 	began    time.Duration   // the host's uptime before the first undo
 	applying string          // the lineage that this invocation applies next; "" for none, and for a destroy
+	// isFollowed reports that this invocation goes on with a run of its own.
+	isFollowed bool
 
 	failedUndos undoFailures
 	backups     []state.Kept // made by the latest recovery or rollback
@@ -173,8 +175,11 @@ func (rc *recoverer) recoverCrashedRun(ctx context.Context, snap *state.Snapshot
 			}
 		}
 		returns := r.health.requiresRollback && len(dead.Settled) > 0
-		if err := commitAfterUndo(tx, rc.journal, rev, snap.Revision(r.Lineage)); err != nil || !returns {
+		if err := commitAfterUndo(tx, rc.journal, rev, snap.Revision(r.Lineage)); err != nil {
 			return err
+		}
+		if !returns {
+			return rememberBreaks(tx, rc.journal, rev, r.health.before, r.Worse)
 		}
 		return scheduleRollback(tx, rev, r.Worse)
 	})

@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -80,16 +81,14 @@ func (rc *recoverer) undoCrashedRun(ctx context.Context, snap *state.Snapshot) (
 	}
 	result.failed, err = undo(snap, dead.Steps)
 	for err == nil && log.Ties != nil {
-		leaf, unit := nextSuspect(snap, log, result.failed)
-		if leaf == "" {
+		leaves, steps, unit := takeSuspects(snap, log, result.failed)
+		if len(leaves) == 0 {
 			break
 		}
-		isOfLeaf := func(s *state.Step) bool { return s.Leaf == leaf }
-		steps := slices.DeleteFunc(slices.Clone(dead.Settled), func(s *state.Step) bool { return !isOfLeaf(s) })
-		dead.Settled = slices.DeleteFunc(dead.Settled, isOfLeaf)
-		rc.notes = append(rc.notes, fmt.Sprintf("%s did not work after the change of %s, so golem undid that leaf, too.", unit, leaf))
+		those := map[bool]string{true: "that leaf", false: "those leaves"}[len(leaves) == 1]
+		rc.notes = append(rc.notes, fmt.Sprintf("%s did not work after the change of %s, so golem undid %s, too.", unit, port.SomeNames(leaves), those))
 		var now *state.Snapshot
-		if now, err = rc.reopen(&log, leaf, steps); err != nil {
+		if now, err = rc.reopen(&log, leaves, steps); err != nil {
 			break
 		}
 		var failed []failedTrigger
@@ -104,12 +103,38 @@ func (rc *recoverer) undoCrashedRun(ctx context.Context, snap *state.Snapshot) (
 	return result, err
 }
 
-// reopen commits the undos so far, journals that a finished leaf is to be undone, and returns the journal's new state.
-func (rc *recoverer) reopen(log *triggerLog, leaf string, steps []*state.Step) (*state.Snapshot, error) {
-	if err := rc.writer.commit(func(tx *state.Tx) error { return log.reopen(tx, leaf, steps) }); err != nil {
+// reopen commits the undos so far, journals that finished leaves are to be undone, and returns the journal's new state.
+func (rc *recoverer) reopen(log *triggerLog, leaves []string, steps []*state.Step) (*state.Snapshot, error) {
+	err := rc.writer.commit(func(tx *state.Tx) (err error) {
+		for _, leaf := range leaves {
+			err = errors.Join(err, log.reopen(tx, leaf, stepsOfLeaves(steps, leaf)))
+		}
+		return err
+	})
+	if err != nil {
 		return nil, err
 	}
 	return rc.journal.Snapshot()
+}
+
+func stepsOfLeaves(steps []*state.Step, leaves ...string) []*state.Step {
+	return slices.DeleteFunc(slices.Clone(steps), func(s *state.Step) bool { return !slices.Contains(leaves, s.Leaf) })
+}
+
+// takeSuspects takes the next leaves to undo out of snap.Dead.Settled, oldest first: one leaf, or consecutive suspects of one
+// unit that only write files.
+func takeSuspects(snap *state.Snapshot, log triggerLog, failed []failedTrigger) (leaves []string, steps []*state.Step, unit string) {
+	dead := snap.Dead
+	settled := slices.Clone(dead.Settled)
+	for {
+		leaf, itsUnit := nextSuspect(snap, log, failed)
+		joins := itsUnit == unit && writesOnlyFiles(stepsOfLeaves(settled, append(leaves, leaf)...))
+		if leaf == "" || (len(leaves) > 0 && !joins) {
+			return leaves, stepsOfLeaves(settled, leaves...), unit
+		}
+		leaves, unit = slices.Insert(leaves, 0, leaf), itsUnit
+		dead.Settled = slices.DeleteFunc(dead.Settled, func(s *state.Step) bool { return s.Leaf == leaf })
+	}
 }
 
 // nextSuspect returns the newest finished leaf that golem may undo, and that has fired a trigger of a failed unit since the

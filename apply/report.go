@@ -55,6 +55,8 @@ type Report struct {
 	Worse []checks.Failure `json:"worse"`
 	// RolledBackFor has the checks for which golem rolled the whole run back.
 	RolledBackFor []checks.Failure `json:"rolled_back_for,omitempty"`
+	// Broken has the checks that earlier runs broke, and that still fail.
+	Broken []Break `json:"broken,omitempty"`
 	// UndoComplete is false if the undo of any leaf is incomplete.
 	UndoComplete bool `json:"undo_complete"`
 
@@ -70,13 +72,15 @@ type Report struct {
 	needs         needsGraph
 	unitActions   unitActions
 	removalByKey  map[scrolls.Key]*GlyphReport
+	undoneKeys    map[scrolls.Key]bool // the keys whose change of an earlier run was undone
 	approvedAt    time.Time
 	secrets       *scrolls.Secrets // the values to redact; nil in a report that Run did not create
 	isCommitted   bool             // the journal has the run's revision
 	wroteNothing  bool             // neither the host nor the journal changed
 	rebootReasons []string
 	// lacksOnlySources is true if an upgrade is partial only because it left out apt sources or packages.
-	lacksOnlySources bool
+	lacksOnlySources  bool
+	isOnlyStillBroken bool // see IsOnlyStillBroken
 	// substitutes maps planned turns to the turns that ran instead. See shared_keys.go.
 	substitutes map[*port.Turn]*port.Turn
 	// lateWarnings are the entries of Warnings that the plan has not shown.
@@ -98,6 +102,11 @@ type LeafReport struct {
 	UnmetNeeds []string `json:"unmet_needs,omitempty"`
 	// UndoComplete is false if some change should have been undone and was not.
 	UndoComplete bool `json:"undo_complete"`
+	// UnprovenSince is the earlier revision with whose change of this leaf a pending trigger has failed, or 0.
+	UnprovenSince int `json:"unproven_since,omitempty"`
+
+	isUnprovenUndone bool // the run has undone that change
+	hasLostChange    bool // no change of this run has taken the undone change's place
 
 	byKey             map[scrolls.Key]*GlyphReport
 	fireCounts        map[scrolls.Key]int // how often each glyph's triggers fired
@@ -152,7 +161,7 @@ func (r *Report) setPlan(p *plan.Plan) {
 	r.Remains, r.byProducts, r.isData = []plan.Remaining{}, map[plan.Remaining]port.ByProduct{}, map[plan.Remaining]bool{}
 	r.Leaves, r.UnitsDone, r.Worse = []*LeafReport{}, []UnitReport{}, []checks.Failure{}
 	r.leafByPath, r.removalByKey = map[string]*LeafReport{}, map[scrolls.Key]*GlyphReport{}
-	r.needs = newNeedsGraph(p)
+	r.needs, r.undoneKeys = newNeedsGraph(p), map[scrolls.Key]bool{}
 	for _, leaf := range p.Leaves {
 		l := r.leaf(leaf.Path)
 		l.Unchanged += leaf.Unchanged()
@@ -235,15 +244,17 @@ func Nothing(p *plan.Plan) *Report {
 }
 
 // successOutcome returns the outcome of a leaf that ran without an error: Settled, unless removals were postponed or
-// have left something behind.
+// have left something behind, or golem has undone an earlier change of the leaf.
 func (l *LeafReport) successOutcome() state.Outcome {
 	switch {
 	case l.hasFailedLook():
 		return Kept
-	case l.postponedRemovals == 0:
+	case l.postponedRemovals == 0 && !l.hasLostChange:
 		return Settled
 	case l.count(func(g GlyphReport) bool { return g.Outcome == Applied }) > 0:
 		return Kept
+	case l.hasLostChange:
+		return RolledBack
 	}
 	return Skipped
 }
@@ -312,7 +323,7 @@ func (r *Report) addCommits(leaf string, t *port.Turn) {
 
 // toJournal returns the leaf in the journal's format, with the given outcome.
 func (l *LeafReport) toJournal(outcome state.Outcome) state.LeafOutcome {
-	stored := state.LeafOutcome{Leaf: l.Leaf, Outcome: outcome, Commits: l.commits}
+	stored := state.LeafOutcome{Leaf: l.Leaf, Outcome: outcome, Commits: l.commits, UnprovenSince: l.UnprovenSince, UnprovenUndone: l.isUnprovenUndone}
 	for _, f := range l.Failures {
 		stored.Failures = append(stored.Failures, f.Message)
 	}

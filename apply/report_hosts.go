@@ -46,6 +46,8 @@ type HostRun struct {
 	Unchanged bool `json:"-"`
 	// Undone is true if every leaf with work was rolled back. The table then shows "rolled back", not "partly done".
 	Undone bool `json:"-"`
+	// StillBroken is true if a run without changes fails only for the checks that earlier runs broke.
+	StillBroken bool `json:"still_broken,omitempty"`
 }
 
 // A HostFailure is one reason why a run on a host did not succeed.
@@ -74,6 +76,7 @@ type jsonMessage struct {
 	UndoComplete  *bool             `json:"undo_complete"`
 	Worse         []checks.Failure  `json:"worse"`
 	RolledBackFor []checks.Failure  `json:"rolled_back_for"`
+	Broken        []Break           `json:"broken"`
 	Upgrade       *port.Upgrade     `json:"upgrade"`
 }
 
@@ -123,7 +126,7 @@ func (r *Report) HostRun() HostRun {
 	run := HostRun{Failures: []HostFailure{}}
 	run.fillFrom(jsonMessage{
 		Type: r.Type, Name: r.Name, Host: r.Host, Revision: r.Revision, Outcome: r.Outcome, Elapsed: r.Elapsed, Leaves: r.Leaves,
-		UndoComplete: new(r.UndoComplete), Worse: r.Worse, RolledBackFor: r.RolledBackFor, Upgrade: r.Upgrade,
+		UndoComplete: new(r.UndoComplete), Worse: r.Worse, RolledBackFor: r.RolledBackFor, Broken: r.Broken, Upgrade: r.Upgrade,
 	})
 	return run
 }
@@ -170,13 +173,20 @@ func (run *HostRun) addBrokenChecks(last jsonMessage) {
 	for _, line := range failureLines(last.Worse) {
 		first = append(first, HostFailure{Cause: "worse than before: " + line})
 	}
-	if len(first) > 0 && slices.ContainsFunc(last.Leaves, (*LeafReport).hasChanges) && last.Name != port.UpgradeLineage {
+	if len(first) > 0 && slices.ContainsFunc(last.Leaves, (*LeafReport).keepsChanges) && last.Name != port.UpgradeLineage {
 		first[len(first)-1].Hint = "the changes stay; " + strings.Join(rollbackHints(last.Name, last.Revision, last.Leaves), "; ")
 	}
 	for _, line := range failureLines(last.RolledBackFor) {
 		first = append(first, HostFailure{Cause: "the run broke " + line})
 	}
 	run.Worse, run.Failures = last.Worse, slices.Insert(run.Failures, 0, first...)
+	if last.Outcome == Settled {
+		return
+	}
+	run.StillBroken = len(run.Failures) == 0 && len(last.Broken) > 0 && run.Changes == 0
+	for _, b := range last.Broken {
+		run.Failures = append(run.Failures, HostFailure{Cause: b.Text(), Hint: b.Hint})
+	}
 }
 
 // fallbackCause explains an unsuccessful run whose output lists no failure.
@@ -215,6 +225,8 @@ func (run HostRun) outcomeText() string {
 	switch {
 	case run.Paused != nil:
 		return "paused"
+	case run.StillBroken:
+		return "still broken"
 	case run.Unchanged && outcome == Settled:
 		return "unchanged"
 	case run.Undone && outcome == outcomePartial:

@@ -56,6 +56,7 @@ func (r *Report) Text(out *plan.Printer) error {
 		fmt.Fprintf(b, "%s %s\n", out.Warn("backup"), strings.Join(lines, "\n"+indent(7)))
 	}
 	r.writeLateWarnings(out, b)
+	b.WriteString(r.BrokenText(out))
 	b.WriteString(r.summary(out) + "\n")
 	for _, note := range r.Notes {
 		fmt.Fprintf(b, "%s\n", out.Warn(strings.Join(plan.Wrap(plan.Printable(note), out.Columns(0)), "\n")))

@@ -142,6 +142,20 @@ func (r *Report) changedLeaves() (names []string) {
 	return names
 }
 
+// keepsChanges is hasChanges, and also counts an earlier run's change on which a trigger has failed.
+func (l *LeafReport) keepsChanges() bool {
+	return l.hasChanges() || (l.UnprovenSince > 0 && l.Outcome == Settled && !l.isUnprovenUndone)
+}
+
+func (r *Report) leavesThatStay() (names []string) {
+	for _, l := range r.Leaves {
+		if l.keepsChanges() {
+			names = append(names, l.Leaf)
+		}
+	}
+	return names
+}
+
 // markRunRolledBack records that the whole run was rolled back because it broke a check.
 func (r *Report) markRunRolledBack(back *Returned) {
 	r.RolledBackFor, r.Worse = r.Worse, append([]checks.Failure{}, back.Worse...)
@@ -172,7 +186,7 @@ func (r *Report) writeBrokenChecks(out *plan.Printer, b *strings.Builder) {
 	}
 	if len(r.Worse) > 0 {
 		list("The host is worse than before this run:", r.Worse)
-		if changed := r.changedLeaves(); len(changed) > 0 && r.Plan.Upgrade == nil {
+		if changed := r.leavesThatStay(); len(changed) > 0 && r.Plan.Upgrade == nil {
 			write(0, "The changes of "+port.AndList(changed)+" stay.")
 			for _, way := range rollbackHints(r.Name, r.Revision, r.Leaves) {
 				write(0, "hint: "+way)
@@ -195,8 +209,12 @@ func rollbackHints(name string, revision int, leaves []*LeafReport) (ways []stri
 		changes += l.count(func(g GlyphReport) bool { return g.Changed })
 		repairs += l.count(func(g GlyphReport) bool { return g.Changed && g.Op == state.Repair })
 	}
-	if changes > repairs {
-		ways = append(ways, "to roll the run back: "+undoCommand(name, revision-1))
+	first := revision // the oldest revision with a change that has not worked
+	for _, l := range leaves {
+		first = min(first, cmp.Or(l.UnprovenSince, first))
+	}
+	if changes > repairs || first < revision {
+		ways = append(ways, "to roll the run back: "+undoCommand(name, first-1))
 	}
 	if repairs > 0 {
 		ways = append(ways, "a rollback undoes no repair: correct the scroll; golem backups list has the files that were overwritten")

@@ -196,16 +196,35 @@ func (r revisionList) revisionBefore(number int) (at int, err error) {
 		}
 		rev := cmp.Or(r.get(at), back)
 		isOldestAfterPrune := at > 1 && rev == r.all[0]
-		if rev != nil && (!failedEntirely(rev) || isOldestAfterPrune) {
+		if rev != nil && !r.hasFailedLater(rev) && (!failedEntirely(rev) || isOldestAfterPrune) {
 			return rev.Number, nil
 		}
 	}
 	return 0, nil
 }
 
-// failedEntirely reports whether a revision failed, and none of its steps remain.
+// failedEntirely reports whether a revision failed, and has left the host as the revision before it.
 func failedEntirely(rev *state.Revision) bool {
-	return rev.Outcome != Settled && !rev.ChangesScroll() && rev.Counts[state.Repair] == 0
+	hasChanges := rev.ChangesScroll() || rev.Counts[state.Repair] > 0 || undoesUnproven(rev)
+	return rev.Outcome != Settled && !hasChanges
+}
+
+func undoesUnproven(rev *state.Revision) bool {
+	return slices.ContainsFunc(rev.Leaves, func(l state.LeafOutcome) bool { return l.UnprovenUndone })
+}
+
+// keepsUnproven reports whether a revision's run has fired a pending trigger in vain, and left that trigger's cause in place.
+func keepsUnproven(rev *state.Revision) bool {
+	return slices.ContainsFunc(rev.Leaves, func(l state.LeafOutcome) bool { return l.UnprovenSince > 0 && !l.UnprovenUndone })
+}
+
+// hasFailedLater reports whether a revision has an unproven change on which a later run's trigger has failed.
+func (r revisionList) hasFailedLater(rev *state.Revision) bool {
+	return slices.ContainsFunc(r.all, func(later *state.Revision) bool {
+		return later.Number > rev.Number && slices.ContainsFunc(later.Leaves, func(l state.LeafOutcome) bool {
+			return l.UnprovenSince > 0 && l.UnprovenSince <= rev.Number
+		})
+	})
 }
 
 // UndoneRevisions returns the changes that a rollback to the given revision undoes, newest first.

@@ -153,7 +153,8 @@ func (e *engine) moveData(ctx context.Context) (context.Context, error) {
 	}
 	approved.world.Close()
 	e.plan.Checkpoints, e.report.Checkpoints = approved.plan.Checkpoints, approved.plan.Checkpoints
-	e.mover.store, e.record.triggers, e.guard.plan = reconcilers.CheckpointsIn(e.world), newTriggerLog(e.plan, scrolls.Policy{OnWorse: reportOnWorse}), e.plan
+	e.record.ties = newLeafTies(e.plan, scrolls.Policy{OnWorse: reportOnWorse})
+	e.mover.store, e.record.triggers, e.guard.plan = reconcilers.CheckpointsIn(e.world), newTriggerLog(e.plan, e.record.ties), e.plan
 	return ctx, nil
 }
 

@@ -28,10 +28,9 @@ type loggedTrigger struct {
 	On     []string    `json:"on"`
 }
 
-// newTriggerLog takes the policy of the whole run.
-func newTriggerLog(p *plan.Plan, policy scrolls.Policy) (log triggerLog) {
+func newTriggerLog(p *plan.Plan, ties *leafTies) (log triggerLog) {
 	if len(p.Triggers) > 0 && len(p.Leaves) > 1 {
-		log.Ties = newLeafTies(p, policy)
+		log.Ties = ties
 	}
 	for _, t := range p.Triggers {
 		log.Triggers = append(log.Triggers, loggedTrigger{t.Glyph.Key, t.Action, t.On})
@@ -58,16 +57,23 @@ func (r *runRecord) journalOutcome(tx *state.Tx, outcome state.LeafOutcome) erro
 
 // reopen journals that a leaf which has ended is about to be undone. After a crash, the recovery finishes that undo.
 func (log *triggerLog) reopen(tx *state.Tx, leaf string, steps []*state.Step) error {
-	for _, s := range steps {
-		if err := tx.MarkUndoPending(s); err != nil {
-			return err
-		}
+	if err := markUndoPending(tx, steps); err != nil {
+		return err
 	}
 	if log.Outcomes == nil {
 		log.Outcomes = map[string]state.LeafOutcome{}
 	}
 	log.Outcomes[leaf] = state.LeafOutcome{Leaf: leaf, Outcome: RolledBack, Failures: []string{WasInterrupted}}
 	return state.TriggersRow.Store(tx, log)
+}
+
+func markUndoPending(tx *state.Tx, steps []*state.Step) error {
+	for _, s := range steps {
+		if err := tx.MarkUndoPending(s); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // logLeader journals that a command has run by its trigger, before any of its followers fires.

@@ -17,11 +17,12 @@ type triggerQueue struct {
 }
 
 // newTriggerQueue returns the queue for a plan. It assigns the triggers and checks that earlier runs left due to their
-// current leaves, and clears those that are no longer declared.
-func newTriggerQueue(p *plan.Plan, stored *dueSet, writer *journalWriter) *triggerQueue {
+// current leaves, and clears those that are no longer declared. isLive decides plan.WasLive for a trigger.
+func newTriggerQueue(p *plan.Plan, stored *dueSet, writer *journalWriter, isLive func(plan.Trigger) bool) *triggerQueue {
 	q := &triggerQueue{p.NewQueue(), p, stored}
 	for _, t := range p.Triggers {
-		stored.bodies[dueIDOf(t)] = t.DueBody()
+		wasLive := slices.ContainsFunc(p.LeftDue, func(d state.Due) bool { return d.Name == t.Name() && plan.WasLive(d) })
+		stored.bodies[dueIDOf(t)] = t.DueBody(wasLive || isLive(t))
 	}
 	q.TakeChanges() // the rows below keep their steps
 	for _, d := range p.LeftDue {
@@ -62,7 +63,22 @@ func (q *triggerQueue) markFired(t plan.Trigger) { q.Prove(dueIDOf(t), q.actionO
 // queueFollowers queues the triggers that are chained to t, on behalf of the steps that requested t.
 func (q *triggerQueue) queueFollowers(t plan.Trigger) {
 	for _, follower := range q.plan.Followers(t) {
-		q.Renew(dueIDOf(follower), q.Unproven(dueIDOf(t))...)
+		causes := q.Unproven(dueIDOf(t))
+		for _, cause := range causes {
+			q.Request(dueIDOf(follower), cause)
+		}
+		if len(causes) == 0 {
+			q.Renew(dueIDOf(follower))
+		}
+	}
+}
+
+// renewLoaded makes each trigger wait that the undone steps of an earlier run had set off, and that has passed since.
+func (q *triggerQueue) renewLoaded(undone []*state.Step) {
+	for _, t := range q.plan.Triggers {
+		if !q.IsDue(dueIDOf(t)) && isRequestedBy(t, undone) {
+			q.Renew(dueIDOf(t))
+		}
 	}
 }
 
@@ -158,7 +174,7 @@ func (q *triggerQueue) requestServedChecks(leaf string, served []due.ID) {
 
 // hasDueChecks reports whether a leaf has a check that this run must still run.
 func (q *triggerQueue) hasDueChecks(leaf string) bool {
-	return slices.ContainsFunc(q.plan.ChecksOf(leaf), func(c plan.Check) bool { return !c.Left && q.IsDue(checkIDOf(c)) })
+	return slices.ContainsFunc(q.plan.ChecksOf(leaf), func(c plan.Check) bool { return !c.Left && q.Waits(checkIDOf(c)) })
 }
 
 // resetChecks updates a leaf's checks after an undo. It clears a check if every step that requested it was undone. Any

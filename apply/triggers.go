@@ -131,7 +131,7 @@ func (x *executor) runTrigger(ctx context.Context, t plan.Trigger) (steps []*sta
 	id, action := dueIDOf(t), x.triggers.actionOf(t)
 	unit := x.triggers.UnitOf(id)
 	if unit != nil {
-		x.firings = append(x.firings, firing{t, unit, x.triggers.FiredBy(id, action)})
+		x.recordFiring(x.newFiring(t, action))
 	}
 	steps, ran, err = x.runAction(ctx, t, action)
 	if err == nil || (unit != nil && !isRefusedAtOnce(err)) {
@@ -164,7 +164,7 @@ func (x *executor) runAction(ctx context.Context, t plan.Trigger, action string)
 	firer := reconcilers.Reconcilers[t.Sort].(port.Firer)
 	err = x.retry(ctx, t.Leaf, t.Glyph.Key, func() (err error) {
 		ran, err = firer.Fire(ctx, x.world, t.Glyph, t.Resource, action)
-		return x.finalIfShared(err)
+		return x.withoutRetry(err)
 	})
 	return nil, ran, err
 }
@@ -196,7 +196,7 @@ func (x *executor) fireAgain(ctx context.Context, t plan.Trigger, failure error)
 	defer x.beginHostWrite()()
 	r, key := x.report.leaf(t.Leaf), t.Glyph.Key
 	t.Action = x.triggers.actionOf(t)
-	tries, err := x.retrier.fireAgain(ctx, x.world, t, failure)
+	tries, err := x.retrier.fireAgain(ctx, x.world, t, x.withoutRetry(failure))
 	if !x.isRefiring {
 		r.recordAttempts(tries)
 	}

@@ -83,7 +83,7 @@ func (x *executor) awaitOwnUnits(ctx context.Context, leaf string) error {
 			}
 			x.watch.proven = slices.Clone(x.world.Started.Units)
 			down, err = x.scheduler.awaitStarted(ctx, x.world, max(x.record.now().Sub(x.watch.lastStart), 0))
-			return down.Key, x.finalIfShared(err)
+			return down.Key, x.withoutRetry(err)
 		}, func(error) error { return nil })
 		if r := x.report.leafByPath[leaf]; r != nil {
 			r.recordAttempts(tries)

@@ -25,13 +25,16 @@ type cachedLeaf struct {
 // Traced reports whether host.Trace recorded everything that the plan read from the host.
 func (p *Plan) Traced() bool { return p.isFullyTraced }
 
+// HasBreaks reports whether the journal remembers a check that a run has broken. Even an empty plan then has to ask that check.
+func (p *Plan) HasBreaks() bool { return p.hasBreaks }
+
 // Nothing encodes a plan that has nothing to do, so that it can be cached; TellNothing decodes it. It returns false if
 // the plan cannot be cached, for example because the decoded plan would print differently.
 func (p *Plan) Nothing() (json.RawMessage, bool) {
 	hasWork := !p.Empty() || len(p.Updates)+len(p.Unplanned) > 0
 	hasUnfinishedRun := p.Recovers != nil || p.Pending != nil || p.Busy != nil
 	isPart := p.LeftOut != nil || p.NotBooted || len(p.WaitsForBoot) > 0
-	isSettled := !hasWork && !hasUnfinishedRun
+	isSettled := !hasWork && !hasUnfinishedRun && !p.hasBreaks
 	if !p.isFullyTraced || !isSettled || isPart {
 		return nil, false
 	}

@@ -35,7 +35,13 @@ func (p *Plan) NewQueue() *due.Queue {
 		}
 	}
 	for _, d := range p.LeftDue {
-		q.Request(due.ID{Leaf: d.Leaf, Name: d.Name}, due.Cause{})
+		id := due.ID{Leaf: d.Leaf, Name: d.Name}
+		for _, cause := range append(slices.Clip(p.unprovenCauses[id]), due.Cause{}) {
+			q.Request(id, cause)
+		}
+		if unit := q.UnitOf(id); unit != nil && WasLive(d) && len(p.unprovenCauses[id]) > 0 {
+			unit.NoteEarlierRun()
+		}
 	}
 	for _, id := range p.postponed {
 		q.Postpone(id)

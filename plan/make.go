@@ -117,7 +117,7 @@ func Make(in Input) (*Plan, error) {
 		head.Back, in.World.RollsBack, in.World.TakenBack = in.Back.Revision, true, in.Back.Since
 	}
 	pl := &planner{
-		Input: in, plan: &Plan{Head: head, secrets: secrets, policies: in.Scroll.Policies, completeLeaves: map[string]bool{}},
+		Input: in, plan: &Plan{Head: head, secrets: secrets, policies: in.Scroll.Policies, completeLeaves: map[string]bool{}, hasBreaks: in.Snapshot.HasBreaks},
 		applied: make(map[scrolls.Key]*state.Applied, len(in.Snapshot.Applied)), leafIndex: map[string]int{},
 		allGlyphs: in.Scroll.Glyphs(), firstRemovedPosition: math.MaxInt,
 	}
@@ -132,7 +132,7 @@ func Make(in Input) (*Plan, error) {
 	for _, phase := range [][]func(){
 		{pl.rejectContradictedScrolls},
 		{pl.loadOrder, pl.listLeaves, pl.listShares, pl.selectGlyphs, pl.findEditedGlyphs, pl.locateResources, pl.rejectReplacingExcluded, pl.rejectReplacingShared},
-		{pl.groupByResource, pl.findPreexistingShared, pl.listTriggers, pl.holdTriggers, pl.listChecks, pl.loadPending, pl.addOverdueTriggers, pl.planAllTurns},
+		{pl.groupByResource, pl.findPreexistingShared, pl.listTriggers, pl.holdTriggers, pl.listChecks, pl.loadPending, pl.listUnproven, pl.addOverdueTriggers, pl.planAllTurns},
 		{pl.assembleLeaves, pl.planCleanup, pl.scheduleLateTriggers, pl.markRerunCommands, pl.forecastOmittedTriggers},
 		{pl.markPossibleRuns, pl.markDeferred, pl.rejectForbiddenRestarts, pl.addDependentUnits, pl.correctStopReasons, pl.warnOfBrokenUndos, pl.scheduleChecks, pl.listStillPending, pl.listWaiting, pl.markAdoptions, pl.checkProtection},
 		{pl.listCheckpoints, pl.warnOfQueuedActions},
@@ -148,6 +148,7 @@ func Make(in Input) (*Plan, error) {
 	pl.copyUpgradeDetails()
 	pl.plan.Notes = in.World.Notes
 	pl.noteDisabledBlocks()
+	pl.noteUnproven()
 	pl.plan.isFullyTraced = pl.isFullyTraced()
 	pl.redact()
 	pl.warnOfMissingInventory()

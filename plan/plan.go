@@ -77,6 +77,10 @@ type Plan struct {
 	Triggers []Trigger
 	// LeftDue lists the triggers and checks still pending from earlier runs, with their current leaf names.
 	LeftDue []state.Due
+	// Unproven has the changes of earlier runs that have set off those triggers, oldest first. StepsSinceUnproven has their
+	// steps, and those that may rest on them.
+	Unproven           []*Unproven
+	StepsSinceUnproven []*state.Step
 	// Due lists the triggers that the run fires, in firing order.
 	Due []Due
 	// Checkout is the scroll's git state, which the revision stores. The caller sets it before approving the plan.
@@ -92,7 +96,9 @@ type Plan struct {
 	policies         map[string]scrolls.Policy
 	secrets          *scrolls.Secrets
 	forecast         *reconcilers.Forecast
-	postponed        []due.ID // see planner.postponeLeftTriggers
+	hasBreaks        bool
+	postponed        []due.ID               // see planner.postponeLeftTriggers
+	unprovenCauses   map[due.ID][]due.Cause // by trigger
 
 	// The next three fields describe the state after the run, across all lineages.
 	neededPaths    []string // the paths and other resources (as port.ResourceName) that glyphs need, sorted

@@ -164,6 +164,7 @@ func (pl *planner) listUnwatchedUnits() {
 	if recovery == nil || dead == nil || len(dead.Settled) == 0 {
 		return
 	}
+	pl.queue.TakeOver(dead.Run.ID)
 	for _, unit := range pl.queue.Units() {
 		if unit.IsOpen() && unit.Note().Run == dead.Run.ID {
 			recovery.unwatchedUnits = append(recovery.unwatchedUnits, unit.Name)

@@ -58,9 +58,9 @@ func (r *resource) taskFor(leaf int) *leafTask {
 }
 
 // putLazy sets a map entry, allocating the map if it is nil. Most maps of a leafTask stay empty.
-func putLazy[V any](in *map[scrolls.Key]V, key scrolls.Key, value V) {
+func putLazy[K comparable, V any](in *map[K]V, key K, value V) {
 	if *in == nil {
-		*in = map[scrolls.Key]V{}
+		*in = map[K]V{}
 	}
 	(*in)[key] = value
 }

@@ -7,6 +7,7 @@ import (
 	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/scrolls"
+	"golem/state"
 )
 
 // This file fills Plan.Due. It plays the run through with the same queue that the run uses.
@@ -19,21 +20,25 @@ func (pl *planner) openQueue() {
 	pl.listUnwatchedUnits()
 }
 
-// postponeLeftTriggers lets a unit's trigger from an earlier run wait for a later leaf that requests it again, because that
-// leaf may correct the file at which the trigger has failed. A pending check needs the action in its own leaf.
+// postponeLeftTriggers lets a trigger from an earlier run wait for a later leaf that requests it again, so that the trigger
+// never fires on bytes that this run replaces. The pending checks of the trigger's leaf wait for that action, too.
 func (pl *planner) postponeLeftTriggers() {
 	p := pl.plan
 	for _, t := range p.Triggers {
-		if t.Left || t.unit() == "" || !p.isCarriedOver(t.Leaf, t.Name()) {
+		isPending := func(d state.Due) bool { return d.Leaf == t.Leaf }
+		if t.Left || !t.startsProgram() || !slices.ContainsFunc(p.LeftDue, isPending) {
 			continue
 		}
 		at := slices.IndexFunc(p.Leaves, func(l *Leaf) bool { return l.Path == t.Leaf && !l.GoesOn })
-		hasCheck := slices.ContainsFunc(p.ChecksOf(t.Leaf), func(c Check) bool { return p.isCarriedOver(c.Leaf, c.Name()) })
 		requests := func(leaf *Leaf) bool {
-			return slices.ContainsFunc(leaf.Turns, func(turn *port.Turn) bool { return turn.Step != nil && t.IsCalledBy(turn.Step) })
+			return slices.ContainsFunc(leaf.Turns, func(turn *port.Turn) bool { return turn.Step != nil && pl.setsOff(turn.Step, t) })
 		}
-		if at >= 0 && !hasCheck && slices.ContainsFunc(p.Leaves[at+1:], requests) {
-			p.postponed = append(p.postponed, t.dueID())
+		if at < 0 || !slices.ContainsFunc(p.Leaves[at+1:], requests) {
+			continue
+		}
+		p.postponed = append(p.postponed, t.dueID())
+		for _, c := range p.ChecksOf(t.Leaf) {
+			p.postponed = append(p.postponed, due.ID{Leaf: c.Leaf, Name: c.Name()})
 		}
 	}
 }

@@ -156,18 +156,24 @@ func (pl *planner) loadPending() {
 	}
 }
 
-// A dueBody is the state.Due.Body of a trigger whose glyph a rollback removes.
+// A dueBody is the state.Due.Body of a trigger.
 type dueBody struct {
-	Glyph    *scrolls.Glyph `json:"glyph"`
-	Resource string         `json:"resource"`
+	// Glyph and Resource are set if a rollback removes the trigger's glyph.
+	Glyph    *scrolls.Glyph `json:"glyph,omitempty"`
+	Resource string         `json:"resource,omitempty"`
+	WasLive  bool           `json:"was_live,omitempty"`
 }
 
-// DueBody returns the data with which a later run can fire t if this run ends early; nil if t's name is enough.
-func (t Trigger) DueBody() json.RawMessage {
-	if !t.Removed || t.firesOnUndeclare() {
+// DueBody returns the data that a later run needs for t if this run ends early; nil if t's name is enough. See WasLive.
+func (t Trigger) DueBody(isLive bool) json.RawMessage {
+	body := dueBody{WasLive: isLive}
+	if t.Removed && !t.firesOnUndeclare() {
+		body.Glyph, body.Resource = t.Glyph, t.Resource
+	}
+	if body == (dueBody{}) {
 		return nil
 	}
-	return host.Encode(dueBody{t.Glyph, t.Resource})
+	return host.Encode(body)
 }
 
 // triggerOfRemovedGlyph rebuilds a pending trigger, after an earlier run removed the glyph but ended before firing the

@@ -79,7 +79,7 @@ var (
 	}
 )
 
-// setIgnoredChecks reads ignore_checks. It refuses a pattern that no built-in check can match.
+// setIgnoredChecks reads ignore_checks. It refuses a pattern that no check can match.
 func setIgnoredChecks(p *Policy, v cty.Value) string {
 	var patterns []string
 	if gocty.FromCtyValue(v, &patterns) != nil {
@@ -92,10 +92,10 @@ func setIgnoredChecks(p *Policy, v cty.Value) string {
 			coversName := isWild && strings.HasPrefix(name, start)
 			return pattern == name || isOfFamily || coversName
 		}
-		names := []string{"unit:", "start:", "config:", "effect:", "log:", "container:", "compose:", "dpkg", "ca-bundle", "logins"}
+		names := []string{"unit:", "start:", "config:", "effect:", "log:", "container:", "compose:", "check:", "dpkg", "ca-bundle", "logins"}
 		if strings.ContainsFunc(pattern, unicode.IsSpace) || !slices.ContainsFunc(names, canMatch) {
-			return "each pattern names built-in checks: unit:NAME, start:NAME, config:PROGRAM, effect:UNIT, effect:PATH, log:UNIT, " +
-				"container:NAME, compose:NAME, dpkg, ca-bundle or logins"
+			return "each pattern names checks: unit:NAME, start:NAME, config:PROGRAM, effect:UNIT, effect:PATH, log:UNIT, " +
+				"container:NAME, compose:NAME, check:LEAF, dpkg, ca-bundle or logins"
 		}
 	}
 	p.IgnoreChecks = strings.Join(patterns, "\n")

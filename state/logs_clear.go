@@ -9,8 +9,8 @@ import (
 )
 
 // ClearLogs deletes the logs that are no longer needed, and records the length and checksum of the others. A log
-// is needed while its step's undo is pending, while its run is unfinished or unconfirmed, and while the ledger has
-// its upgrade. rebooting is a run that the checks after a reboot may still undo; 0 for none.
+// is needed while its step's undo is pending, while its run is unfinished or unconfirmed, while a pending trigger may
+// still undo its step, and while the ledger has its upgrade. rebooting is a run that the checks after a reboot may still undo; 0 for none.
 func (j *Journal) ClearLogs(rebooting int64) error {
 	logs := j.Logs()
 	names, rows, err := logs.list(j.c, readLogRows)
@@ -50,7 +50,7 @@ type logRetention struct {
 
 func readLogRetention(c *conn, rebooting int64) (n logRetention, err error) {
 	const undoable = `SELECT step FROM owed UNION SELECT id FROM steps WHERE run IN (
-		SELECT ?1 UNION SELECT run FROM pending UNION SELECT id FROM runs WHERE id NOT IN (SELECT run FROM run_ends))`
+		SELECT ?1 UNION SELECT run FROM pending UNION SELECT id FROM runs WHERE id NOT IN (SELECT run FROM run_ends) UNION ` + runsSincePending + `)`
 	var err1, err2, err3 error
 	n.undoable, err1 = querySet[int64](c, undoable, rebooting)
 	n.upgrades, err2 = querySet[int64](c, "SELECT CAST(resource AS INTEGER) FROM ledger WHERE sort = ?", UpgradeSort)

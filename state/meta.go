@@ -42,6 +42,7 @@ const (
 	EntryRow                      // the host's name in the inventory at the last apply
 	FailuresRow                   // the failed attempts that unattended runs must not repeat
 	claimsRow                     // the Claims of the applied leaves
+	BreaksRow                     // the checks that its runs have broken; empty for none
 )
 
 // ChecksMeta and EntryMeta are the name prefixes of ChecksRow and EntryRow.
@@ -50,7 +51,7 @@ const (
 	EntryMeta  = "entry:"
 )
 
-var lineageRowPrefixes = [...]string{ChecksRow: ChecksMeta, EntryRow: EntryMeta, FailuresRow: "bars:", claimsRow: "claims:"}
+var lineageRowPrefixes = [...]string{ChecksRow: ChecksMeta, EntryRow: EntryMeta, FailuresRow: "bars:", claimsRow: "claims:", BreaksRow: "breaks:"}
 
 // Of returns the row of one lineage.
 func (r LineageRow) Of(lineage string) Row { return Row{lineageRowPrefixes[r] + lineage} }

@@ -8,7 +8,7 @@ import (
 
 func TestARenameMovesEveryRowOfAScroll(t *testing.T) {
 	// The prefixes are spelled out, because released journals have them.
-	for prefix, row := range map[string]LineageRow{"checks:": ChecksRow, "entry:": EntryRow, "bars:": FailuresRow} {
+	for prefix, row := range map[string]LineageRow{"checks:": ChecksRow, "entry:": EntryRow, "bars:": FailuresRow, "breaks:": BreaksRow} {
 		j := open(t, filepath.Join(t.TempDir(), "planroom.db"), Options{})
 		do(t, j, func(tx *Tx) error {
 			return errors.Join(tx.BindLineage("old", "/srv"), tx.SetMeta(prefix+"old", "own"), tx.SetMeta(prefix+"new", "stale"),

@@ -13,7 +13,7 @@ import (
 // Snapshot reads a consistent view of everything that a plan needs.
 func (s *store) Snapshot() (*Snapshot, error) { return s.snapshot(true) }
 
-// Outline is a cheaper Snapshot that omits Applied, Unknown, Order, Records, Ledger, MovedDirs, NotInEffect and Claims.
+// Outline is a cheaper Snapshot that omits Applied, Unknown, Order, Records, Ledger, MovedDirs, NotInEffect, Claims and SincePending.
 func (s *store) Outline() (*Snapshot, error) { return s.snapshot(false) }
 
 func (s *store) snapshot(whole bool) (snap *Snapshot, err error) {
@@ -30,9 +30,9 @@ func (s *store) snapshot(whole bool) (snap *Snapshot, err error) {
 		}
 		parts := []func(*Snapshot) error{d.readLineages}
 		if whole {
-			parts = append(parts, s.readApplied(d), d.readOrders, d.readRecords, d.readLedger, d.readMovedDirs, d.readNotInEffect, d.readClaims)
+			parts = append(parts, s.readApplied(d), d.readOrders, d.readRecords, d.readLedger, d.readMovedDirs, d.readNotInEffect, d.readClaims, d.readSincePending)
 		}
-		for _, read := range append(parts, d.readStuck, d.readDue, d.readUnitsRan, d.readPending, d.readPendingUndos, d.readInterruptedRun) {
+		for _, read := range append(parts, d.readStuck, d.readBreaks, d.readDue, d.readUnitsRan, d.readPending, d.readPendingUndos, d.readInterruptedRun) {
 			if err == nil {
 				err = read(snap)
 			}
@@ -87,6 +87,12 @@ func (s *store) Names() (*Snapshot, error) {
 
 func (d *decoder) readUnitsRan(snap *Snapshot) (err error) {
 	snap.UnitsRan, err = d.c.meta(UnitsRanRow.name)
+	return err
+}
+
+func (d *decoder) readBreaks(snap *Snapshot) error {
+	n, err := d.c.queryInt("SELECT count(*) FROM meta WHERE name GLOB '" + lineageRowPrefixes[BreaksRow] + "*' AND value <> ''")
+	snap.HasBreaks = n > 0
 	return err
 }
 
@@ -227,6 +233,27 @@ func (d *decoder) readDue(snap *Snapshot) error {
 		snap.Due = append(snap.Due, due)
 		return err
 	}, "SELECT lineage, leaf, name, step, body FROM due ORDER BY step, lineage, leaf, name")
+}
+
+// runsSincePending selects the runs from the one on that set off the oldest pending trigger. Checks have due rows, too.
+const runsSincePending = `SELECT id FROM runs WHERE id >=
+	(SELECT min(s.run) FROM due d JOIN steps s ON s.id = d.step WHERE d.name NOT LIKE 'check %')`
+
+func (d *decoder) readSincePending(snap *Snapshot) error {
+	if n, err := d.c.queryInt("SELECT count(*) FROM due"); err != nil || n == 0 {
+		return err
+	}
+	steps, err := d.readSteps("s.run IN (" + runsSincePending + ")")
+	if err != nil {
+		return err
+	}
+	snap.SincePending, snap.RevisionOfRun = slices.DeleteFunc(steps, func(s *Step) bool { return s.Status != Done }), map[int64]int{}
+	return d.c.query(func(scan scanner) error {
+		var run, number int64
+		err := scan(&run, &number)
+		snap.RevisionOfRun[run] = int(number)
+		return err
+	}, "SELECT run, number FROM revisions WHERE run IN ("+runsSincePending+")")
 }
 
 func (d *decoder) readPending(snap *Snapshot) error {

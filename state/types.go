@@ -194,6 +194,10 @@ type LeafOutcome struct {
 	UndoComplete *bool `json:"undo_complete,omitempty"`
 	// Worse names the checks that passed before the run and failed after it. It is set only if the leaf made changes.
 	Worse []string `json:"worse,omitempty"`
+	// UnprovenSince is the earlier revision with whose change of this leaf a pending trigger has failed in this run, or 0.
+	// UnprovenUndone reports that this run has undone that change.
+	UnprovenSince  int  `json:"unproven_since,omitempty"`
+	UnprovenUndone bool `json:"unproven_undone,omitempty"`
 	// Commits has the git checkouts that the leaf moved, even if the leaf was then rolled back.
 	Commits []CommitRange `json:"commits,omitempty"`
 }
@@ -275,6 +279,11 @@ type Snapshot struct {
 	Ledger  map[string]*Entry  // by Sort + ":" + Resource
 	Stuck   map[string]string  // maps each Ledger key whose removal failed to the lineage that tried it
 	Due     []Due
+	// SincePending has the done steps of all lineages, from the run on that set off the oldest pending trigger. RevisionOfRun
+	// has the revisions of their runs.
+	SincePending  []*Step
+	RevisionOfRun map[int64]int
+
 	Pending *Pending      // nil: no run waits to be confirmed
 	Dead    *Dead         // nil: no run died
 	Busy    *Holder       // another golem that holds the journal's lock; nil if none is known
@@ -287,6 +296,7 @@ type Snapshot struct {
 	NotInEffect string
 	UnitsRan    string            // the value of UnitsRanRow
 	Claims      map[string]Claims // by lineage
+	HasBreaks   bool              // a lineage has a BreaksRow
 
 	lineageIDs map[string]int64
 }

@@ -20,7 +20,7 @@ const (
 // An ID identifies a trigger or check in a scroll. It includes the leaf, because two leaves may declare the same one.
 type ID struct{ Leaf, Name string }
 
-// A Cause is a change that has requested a trigger or check. The zero Cause stands for a change of an earlier run.
+// A Cause is a change that has requested a trigger or check. A change of an earlier run has no Leaf and no Key.
 type Cause struct {
 	Leaf, Key string
 	Step      int64 // 0 in a plan
@@ -55,6 +55,8 @@ type Queue struct {
 	undone  map[int64]bool  // by step
 	failed  map[string]bool // by leaf
 	changed []*entry        // see TakeChanges
+
+	beforeBoot []Note // see TakeOver
 }
 
 func (q *Queue) entry(id ID) *entry {
@@ -212,15 +214,19 @@ func (q *Queue) AskingFor(id ID, action string) (causes []Cause) {
 	return causes
 }
 
-// FiredBy returns the leaves whose unproven changes an action would bring to a trigger's unit, newest first.
-func (q *Queue) FiredBy(id ID, action string) (leaves []string) {
-	var causes []Cause
+// Bringing returns the unproven changes that an action would bring to a trigger's unit, newest first.
+func (q *Queue) Bringing(id ID, action string) (causes []Cause) {
 	for _, e := range q.servedBy(id, action) {
 		causes = append(causes, q.Unproven(e.id)...)
 	}
 	slices.SortStableFunc(causes, func(a, b Cause) int { return int(b.Step - a.Step) })
-	for _, c := range causes {
-		if c != (Cause{}) && !slices.Contains(leaves, c.Leaf) {
+	return causes
+}
+
+// FiredBy returns the leaves of this run among Bringing, newest first.
+func (q *Queue) FiredBy(id ID, action string) (leaves []string) {
+	for _, c := range q.Bringing(id, action) {
+		if c.Leaf != "" && !slices.Contains(leaves, c.Leaf) {
 			leaves = append(leaves, c.Leaf)
 		}
 	}

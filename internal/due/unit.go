@@ -67,6 +67,9 @@ type Note struct {
 	Along     []string `json:"along,omitempty"`
 	Followers []string `json:"followers,omitempty"`
 	Run       int64    `json:"run"` // the run that acted last
+	// IsOld reports that a boot or a person may have decided since whether the unit runs. golem then starts the unit only if
+	// it has failed. The journal has no such note.
+	IsOld bool `json:"-"`
 }
 
 // Unit returns the owner of a unit.
@@ -123,7 +126,8 @@ func (u *Unit) BeginAction(now *Note) error {
 	case now == nil && u.Note() == nil:
 		return nil
 	case now == nil:
-	case u.note != nil && u.isOwn:
+		u.note.IsOld = false
+	case u.note != nil && u.isOwn && !u.note.IsOld:
 		u.note.Along, u.note.Followers = lists.Union(u.note.Along, now.Along), lists.Union(u.note.Followers, now.Followers)
 	default:
 		u.note = now
@@ -135,8 +139,21 @@ func (u *Unit) BeginAction(now *Note) error {
 	return u.queue.BeforeAction(u)
 }
 
-// TakeOver treats the notes of a crashed run as this queue's own, so that its recovery adds to them.
+// NoteEarlierRun records that the unit ran when an earlier run set off one of its triggers.
+func (u *Unit) NoteEarlierRun() {
+	if u.note == nil {
+		u.note = &Note{Unit: u.Name, IsOld: true}
+	}
+}
+
+// TakeOver treats the notes of a crashed run as this queue's own, so that its recovery adds to them. That includes its notes
+// from before a reboot.
 func (q *Queue) TakeOver(run int64) {
+	for _, note := range q.beforeBoot {
+		if u := q.Unit(note.Unit); note.Run == run {
+			u.note, u.isOpen = &Note{Unit: note.Unit, Run: run, IsOld: true}, true
+		}
+	}
 	for _, u := range q.units {
 		u.isOwn = u.note != nil && u.note.Run == run
 	}
@@ -178,7 +195,7 @@ type storedNotes struct {
 func (q *Queue) EncodeNotes(boot func() string) string {
 	var notes []Note
 	for _, u := range q.units {
-		if u.IsOpen() {
+		if u.IsOpen() && !u.note.IsOld {
 			notes = append(notes, *u.note)
 		}
 	}
@@ -190,7 +207,7 @@ func (q *Queue) EncodeNotes(boot func() string) string {
 	return string(text)
 }
 
-// DecodeNotes adds the notes of EncodeNotes. It ignores those of another boot, since a boot decides anew which units run.
+// DecodeNotes adds the notes of EncodeNotes. It leaves those of another boot to TakeOver, since a boot decides anew which units run.
 func (q *Queue) DecodeNotes(text string, boot func() string) error {
 	if text == "" {
 		return nil
@@ -200,6 +217,7 @@ func (q *Queue) DecodeNotes(text string, boot func() string) error {
 		return fmt.Errorf("read the units that ran: %w", err)
 	}
 	if stored.Boot != boot() {
+		q.beforeBoot = stored.Notes
 		return nil
 	}
 	for _, note := range stored.Notes {

@@ -2,6 +2,7 @@ package checks
 
 import (
 	"context"
+	"strings"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/verify/configtest"
@@ -41,3 +42,14 @@ func FailedUnits(ctx context.Context, w *port.World, ignore []string) ([]Failure
 
 // IsIgnored reports whether a built-in check matches one of the patterns of ignore_checks.
 func IsIgnored(patterns []string, check string) bool { return configtest.Matches(patterns, check) }
+
+// LeafPattern returns the entry of ignore_checks for the checks of a leaf.
+func LeafPattern(leaf string) string { return health.LeafPattern(leaf) }
+
+// FilesNamedBy returns the files that a failed configuration test names, and nil for any other check.
+func FilesNamedBy(h *host.Host, f Failure) []string {
+	if !strings.HasPrefix(f.Check, "config:") {
+		return nil
+	}
+	return configtest.NamedFiles(h, f.Cause)
+}

@@ -15,6 +15,21 @@ const readsConfig = "/fake/reads"
 type Load struct {
 	Verb   string // "start" or "reload"
 	Config string
+	At     int64 // in microseconds
+}
+
+// Serving returns the text with which a unit that runs /fake/reads answers now. A reload takes a second, in which the old
+// workers answer.
+func (s *Systemd) Serving(unit string) (config string) {
+	s.with(func(m *memory) Answer {
+		for _, load := range m.Loads[unit] {
+			if load.Verb == "start" || m.Now >= load.At+1_000_000 {
+				config = load.Config
+			}
+		}
+		return Answer{}
+	})
+	return config
 }
 
 // Loads returns the starts and reloads of a unit that runs /fake/reads, as the program itself has counted them.
@@ -37,7 +52,7 @@ func (s *Systemd) Config(dir string) (text string) {
 func (s *Systemd) load(m *memory, name, verb string) bool {
 	l := m.Lives[name]
 	config := s.Config(strings.Fields(parse(l.Text).one("Service", "ExecStart"))[1])
-	m.Loads[name] = append(m.Loads[name], Load{verb, config})
+	m.Loads[name] = append(m.Loads[name], Load{verb, config, m.Now})
 	l.Ends, l.EndsWell = 0, false
 	switch {
 	case strings.Contains(config, "fails"):

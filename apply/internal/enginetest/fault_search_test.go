@@ -58,9 +58,6 @@ func TestAFailedTriggerIsChargedToTheLeafThatFiredIt(t *testing.T) {
 			if failures := applytest.Failures(r); len(failures) != 1 || failures[0].Key != "service:a.service" || h.setting("a", "app") != "1" {
 				t.Errorf("the failures are %+v, and the setting is %q", failures, h.setting("a", "app"))
 			}
-			if slices.Contains(h.order("undone"), "old") {
-				t.Errorf("the search goes on after the unit works: %v", h.order("undone"))
-			}
 			if again := h.apply(c.release("fails")...); again.Plan.Summary().Replace != 1 {
 				t.Errorf("the next plan has more than the failed change:\n%s", applytest.PlanText(t, again.Plan))
 			}

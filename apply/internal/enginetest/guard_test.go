@@ -137,7 +137,7 @@ func TestWithoutOnWorseRollbackNoLeafIsRolledBackForAnother(t *testing.T) {
 	}
 }
 
-func TestARunThatBreaksAnotherLeafsCheckIsNotDone(t *testing.T) {
+func TestTheOnlyLeafThatChangedFailsForAnotherLeafsCheck(t *testing.T) {
 	for _, ignored := range []string{"", "logins"} {
 		h, s := newShopHost(t), shop("", "old")
 		policy := s.Policies[""]
@@ -145,7 +145,12 @@ func TestARunThatBreaksAnotherLeafsCheckIsNotDone(t *testing.T) {
 		s.Policies[""] = policy
 		h.run(s, "db settled, app settled")
 		s.Leaves[0] = applytest.LeafOf("db", applytest.FileGlyph("/etc/db", "new"))
-		h.run(s, "db settled, app settled", siteCheck)
+		applytest.Says(t, applytest.ReportText(t, h.run(s, "db rolled_back, app settled")), siteCheck, `add "check:app" to ignore_checks`)
+		h.Content(t, "/etc/db", "old")
+
+		policy.IgnoreChecks = "check:app"
+		s.Policies[""] = policy
+		h.run(s, "db settled, app settled")
 	}
 }
 
@@ -169,7 +174,7 @@ func TestTheOldCheckOfARolledBackLeafCounts(t *testing.T) {
 }
 
 func TestNoRollbackIsAdvisedForARepair(t *testing.T) {
-	h, s := newShopHost(t), shop("", "old")
+	h, s := newShopHost(t), shop("report", "old")
 	h.run(s, "db settled, app settled")
 	s.Leaves[0] = applytest.LeafOf("db", applytest.FileGlyph("/etc/db", "new"))
 	h.run(s, "db settled, app settled", siteCheck)

@@ -1,14 +1,17 @@
 package enginetest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
 
 	"golem/apply"
+	"golem/plan"
 	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
@@ -21,10 +24,11 @@ type sharingLeaf struct {
 	Trigger  string
 	Also     string // a second unit whose restart the leaf declares, or ""
 	Needs    int    // an earlier leaf; -1 for none
-	HasCheck bool
+	HasCheck bool   // the leaf asks the unit that it declares
 }
 
-var sickContents = []string{"fails", "dies", "ends"}
+// A unit runs with the content "wrong", and only a check notices that.
+var sickContents = []string{"fails", "wrong", "dies", "ends"}
 
 func (l sharingLeaf) isSick() bool { return l.Writes != "" && slices.Contains(sickContents, l.Content) }
 
@@ -57,7 +61,11 @@ func drawSharingRelease(t *rapid.T) (c sharingRelease) {
 		}
 	}
 	for range rapid.SampledFrom([]int{1, 0, 1, 2}).Draw(t, "sick leaves") {
-		c.Leaves[rapid.IntRange(0, len(c.Leaves)-1).Draw(t, "sick")].Content = from("sickness", sickContents...)
+		sick := &c.Leaves[rapid.IntRange(0, len(c.Leaves)-1).Draw(t, "sick")]
+		sick.Content = from("sickness", sickContents...)
+		for i, l := range c.Leaves {
+			c.Leaves[i].HasCheck = l.HasCheck || (sick.Content == "wrong" && l.Declares == sick.Writes)
+		}
 	}
 	return c
 }
@@ -85,7 +93,7 @@ func (c sharingRelease) leaves(release string) (all []*scrolls.Leaf) {
 		}
 		leaf := withoutJitter(applytest.LeafOf(name, glyphs...))
 		if l.HasCheck {
-			leaf = probing(leaf, "passes")
+			leaf = probing(leaf, cmp.Or(l.Declares, "passes"))
 		}
 		if l.Needs >= 0 {
 			leaf.Needs = []string{fmt.Sprint("w", l.Needs)}
@@ -97,6 +105,7 @@ func (c sharingRelease) leaves(release string) (all []*scrolls.Leaf) {
 
 func (c sharingRelease) newHost(t applytest.Cleaner) *readerHost {
 	h := newReaderHost(t, c.Dependency)
+	h.askServers()
 	r := h.apply(c.leaves("old")...)
 	if r.Partial() {
 		t.Fatalf("the first release fails: %+v", applytest.Failures(r))
@@ -119,8 +128,28 @@ func (c sharingRelease) sickLeaves() (n int) {
 func (c sharingRelease) mayBlameAnother() bool {
 	isFollower := c.Dependency == "PartOf" || c.Dependency == "BindsTo"
 	return c.sickLeaves() > 0 && slices.ContainsFunc(c.Leaves, func(l sharingLeaf) bool {
-		return l.Needs >= 0 || (isFollower && l.isSick() && l.Writes == "b")
+		return l.Needs >= 0 || (isFollower && l.isSick() && l.Writes == "b") || c.mayFailAnothersCheck(l)
 	})
+}
+
+// mayFailAnothersCheck reports whether a wrong value can reach its unit without the one leaf that checks the unit: through
+// another leaf's trigger, or with another unit's restart.
+func (c sharingRelease) mayFailAnothersCheck(l sharingLeaf) bool {
+	if !l.isSick() || l.Content != "wrong" {
+		return false
+	}
+	others := slices.DeleteFunc(slices.Clone(c.Leaves), func(o sharingLeaf) bool { return o.Declares != l.Writes && o.Also != l.Writes })
+	return len(others) > 1 || c.sickLeaves() > 1 || (l.Writes == "b" && c.Dependency != "")
+}
+
+// wantNoFalseSuccess fails if a run counts as done, although a unit is down or answers with a wrong value.
+func (h *readerHost) wantNoFalseSuccess(r *apply.Report, when string) {
+	h.Sleep(oneWatch)
+	for _, name := range readers {
+		if isBroken := h.Active(name+".service") != "active" || !h.probe(name); isBroken && !r.Partial() && len(r.Broken) == 0 {
+			h.T.Fatalf("%s, the run is done, but %s is %s with:\n%s", when, name, h.Active(name+".service"), h.Serving(name+".service"))
+		}
+	}
 }
 
 // wantOnlySickLeavesUndone compares the files with the drawn leaves. A sick file may stay only if no action has loaded it,
@@ -153,6 +182,7 @@ func (c sharingRelease) applyAndJudge(t applytest.Cleaner) (steps int) {
 	h.onRunStep(func(string) { steps++ })
 	r := h.apply(c.leaves("new")...)
 	h.onStep = nil
+	h.wantNoFalseSuccess(r, "after one run")
 	if c.sickLeaves() == 0 {
 		h.wantNoRepeatedLoad()
 		h.wantLoads(r, h.loads())
@@ -184,7 +214,11 @@ func (c sharingRelease) applyAndJudge(t applytest.Cleaner) (steps int) {
 }
 
 // mend applies the release without its sickness, which must succeed and bring each service to the files on the disk.
+// If a wrong value has stayed, the changes above its correction fail their own checks once more.
 func (c sharingRelease) mend(h *readerHost, when string) {
+	if slices.ContainsFunc(readers, func(unit string) bool { return strings.Contains(h.Config("/etc/"+unit+".d"), "wrong") }) {
+		h.wantNoFalseSuccess(h.apply(c.leaves("mended")...), when)
+	}
 	if r := h.apply(c.leaves("mended")...); r.Partial() {
 		h.T.Fatalf("%s, the mended scroll fails: %+v", when, applytest.Failures(r))
 	}
@@ -206,14 +240,76 @@ func (c sharingRelease) killAt(t applytest.Cleaner, step int) {
 	c.mend(h, when)
 }
 
+// A cut ends a run early, or leaves a part of the scroll out.
+type cut struct {
+	How string // "signal", "kill" or "target"
+	At  int    // the step; for "target", a bit for each leaf whose file the run selects
+}
+
+// applyAfter cuts a run of the new release short, and then applies the whole release. The host must end as without the cut.
+func (c sharingRelease) applyAfter(t applytest.Cleaner, first cut, met *cutSituations) {
+	h, when := c.newHost(t), fmt.Sprintf("after %+v", first)
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	o := apply.Options{Scroll: applytest.ScrollOf(c.leaves("new")...)}
+	switch left := first.At; first.How {
+	case "kill":
+		h.killAtStep(first.At, c.leaves("new")...)
+	case "signal":
+		h.onRunStep(func(string) {
+			if left--; left == 0 {
+				cancel()
+			}
+		})
+	case "target":
+		keys := []string{"file:/etc/w0"}
+		for i, l := range c.Leaves {
+			if l.Writes != "" && first.At>>i&1 == 1 {
+				keys = append(keys, string(settingFor(l.Writes, fmt.Sprint("w", i), "").Key))
+			}
+		}
+		o.Choice = plan.MakeChoice(keys, nil)
+	}
+	if first.How != "kill" {
+		if _, err := h.runAs(ctx, o); err != nil && !apply.Interrupted(err) {
+			t.Fatalf("%s: %v", when, err)
+		}
+	}
+	h.onStep = nil
+	hasPending := len(h.Snapshot(t).Due) > 0
+	r := h.apply(c.leaves("new")...)
+	h.wantNoFalseSuccess(r, when)
+	h.CheckJournal(t)
+	if c.sickLeaves() == 0 {
+		h.wantInEffect(when)
+	}
+	if c.sickLeaves() <= 1 && !c.mayBlameAnother() {
+		h.wantRunning(when)
+		for i, l := range c.Leaves {
+			if has := h.setting(l.Writes, fmt.Sprint("w", i)); l.Writes != "" && (has == l.Content) == l.isSick() {
+				t.Fatalf("%s, the file of w%d has %q:\n%s", when, i, has, applytest.ReportText(t, r))
+			}
+			met.PendingTypo = met.PendingTypo || (hasPending && l.isSick() && l.Content != "wrong")
+			met.PendingWrongValue = met.PendingWrongValue || (hasPending && l.isSick() && l.Content == "wrong")
+		}
+	}
+	c.mend(h, when)
+}
+
+type cutSituations struct{ PendingTypo, PendingWrongValue bool }
+
 func TestLawAServiceHasOneOwnerInARun(t *testing.T) {
-	applytest.TryLaw(t, 45, func(t *rapid.T) {
+	applytest.TryLawIn(t, 45, func(t *rapid.T, met *cutSituations) {
 		c := drawSharingRelease(t)
 		t.Logf("%+v", c)
 		steps := c.applyAndJudge(t)
-		for range min(steps, 2) {
-			c.killAt(t, 1+int(rapid.Uint32().Draw(t, "kill")*2654435761>>8)%steps) // hashed, because rapid prefers small numbers
+		if steps == 0 {
+			return
 		}
+		drawn := func(label string) int { return int(rapid.Uint32().Draw(t, label) * 2654435761 >> 8) } // hashed, because rapid prefers small numbers
+		c.killAt(t, 1+drawn("kill")%steps)
+		c.applyAfter(t, cut{rapid.SampledFrom([]string{"signal", "kill"}).Draw(t, "cut"), 1 + drawn("step")%steps}, met)
+		c.applyAfter(t, cut{"target", ^drawn("left out")}, met)
 	})
 }
 

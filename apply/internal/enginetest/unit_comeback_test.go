@@ -101,14 +101,17 @@ func TestARecoveryStartsAnEnabledUnitThatFailedAtABootOnAnUnfinishedLeaf(t *test
 func TestARecoveryUndoesTheFinishedLeafThatKeepsAUnitDown(t *testing.T) {
 	h := newReaderHost(t, "")
 	release := func(content string) []*scrolls.Leaf {
-		return []*scrolls.Leaf{writer("old", "a", healthy(content)), writer("app", "a", content), declarer("unit", "a", "restart_on")}
+		return []*scrolls.Leaf{
+			writer("old", "a", healthy(content), processGlyph("p", "/fake/run", healthy(content))),
+			writer("app", "a", content), writer("new", "a", healthy(content)), declarer("unit", "a", "restart_on"),
+		}
 	}
 	h.apply(release("1")...)
 	h.killAfter("restart -- a.service", release("ends")...)
 	r := h.recover()
 	h.wantInEffect("after the recovery")
-	wantNote(t, r.Notes, "a.service did not work after the change of app")
-	if !slices.Equal(r.Keys, []string{"file:/etc/a.d/app"}) || r.Leaves[0].Outcome != apply.Settled || r.Leaves[1].Outcome != apply.RolledBack {
+	wantNote(t, r.Notes, "a.service did not work after the change of app, new,")
+	if !slices.Equal(r.Keys, []string{"file:/etc/a.d/app", "file:/etc/a.d/new"}) || r.Leaves[0].Outcome != apply.Settled || r.Leaves[1].Outcome != apply.RolledBack {
 		t.Errorf("the recovery undoes %q, and its leaves are %+v", r.Keys, r.Leaves)
 	}
 }

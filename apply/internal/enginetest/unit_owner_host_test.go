@@ -39,6 +39,11 @@ func newReaderHost(t applytest.Cleaner, dependency string) *readerHost {
 	return h
 }
 
+// askServers makes the check "probe UNIT" fail while that unit answers with a wrong value.
+func (h *readerHost) askServers() {
+	h.probe = func(unit string) bool { return !strings.Contains(h.Serving(unit+".service"), "wrong") }
+}
+
 // beginCount makes loads count from now on.
 func (h *readerHost) beginCount() {
 	for _, name := range readers {

@@ -191,7 +191,12 @@ func (w *Run) ShowReport(r *apply.Report) error {
 		hasNothingToDo := r.Plan.Empty() && r.Reboots == nil
 		isPlanDue := hasNothingToDo && !w.Quiet && !w.planShown
 		if isPlanDue || w.OmitPlan {
-			return r.Plan.Text(w.Printer())
+			if err := r.Plan.Text(w.Printer()); err != nil {
+				return err
+			}
+		}
+		if text := r.BrokenText(w.Printer()); text != "" {
+			return w.Printer().Printf("%s", text)
 		}
 		return nil
 	}

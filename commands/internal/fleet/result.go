@@ -78,7 +78,20 @@ func (t *target) isPaused() bool {
 }
 
 // stopsRollout reports whether the host counts as failed for --max-failures and --rollback-all.
-func (t *target) stopsRollout() bool { return t.hasFailed() && !t.isPaused() && !t.isOnlyBlocked() }
+func (t *target) stopsRollout() bool {
+	failsFromBefore := t.isOnlyBlocked() || t.isOnlyStillBroken()
+	return t.hasFailed() && !t.isPaused() && !failsFromBefore
+}
+
+// isOnlyStillBroken reports whether the host had nothing to do, and fails only for checks that earlier runs broke. Another
+// host's change may be the correction.
+func (t *target) isOnlyStillBroken() bool {
+	o := t.lastOutcome()
+	if t.err != nil || o == nil || o.Run == nil {
+		return false
+	}
+	return o.Run.StillBroken && len(o.Faults) == 0
+}
 
 // isOnlyBlocked reports whether the host's only failure is that --no-repeat skipped previously rolled-back leaves.
 func (t *target) isOnlyBlocked() bool {
@@ -93,7 +106,7 @@ func (t *target) stopsDependents() bool {
 	if t.isOnlyBlocked() {
 		return t.lastOutcome().Blocks.CoversScroll() || t.blocked.CoversScroll()
 	}
-	return t.hasFailed()
+	return t.hasFailed() && !t.isOnlyStillBroken()
 }
 
 func (t *target) exitCode() int {

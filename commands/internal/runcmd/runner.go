@@ -174,6 +174,7 @@ func (r *runner) applyOptions(g goal, journal *state.Journal, events *display.Ru
 		NoRepeat: r.opts.noRepeat, Again: r.opts.again, Try: g.isTry, Refreshed: r.env.Job != nil && r.env.Job.ApprovedPlan != nil,
 		Tell: r.announceAtEachLeaf(events.ShowEvent), Watch: events.SetActivity, Loaded: paceGCForScroll,
 	}
+	o.HasLaterScroll, o.FollowsChanges = r.planner.hasLaterScroll(), r.opts.step != nil && r.opts.step.followsChanges
 	if r.env.Job != nil {
 		o.Blocked = r.env.Job.Blocked
 	}

@@ -24,18 +24,19 @@ type step struct {
 	undoes       string // the id of the run that the step rolls back
 	destroysNew  bool   // a rollback destroys the scroll, since the undone release has brought it
 
-	run          *severalRun // set for golem plan
-	isLast       bool        // set for a command that changes the host
-	state        rollout.ScrollState
-	earlier      []string // the scrolls that change the host first, until those have run
-	waitsBecause string
-	hasChanges   bool         // the first plan has changes
-	shown        *shownPlan   // nil unless a person has approved the run
-	json         bytes.Buffer // the output of plan --json
-	failures     []apply.HostFailure
-	code         command.ExitCode
-	hasBegun     bool // the step may have changed the host
-	hasRevision  bool // the step has left a revision, or its recovery will
+	run            *severalRun // set for golem plan
+	isLast         bool        // set for a command that changes the host
+	followsChanges bool        // an earlier step may have changed the host
+	state          rollout.ScrollState
+	earlier        []string // the scrolls that change the host first, until those have run
+	waitsBecause   string
+	hasChanges     bool         // the first plan has changes
+	shown          *shownPlan   // nil unless a person has approved the run
+	json           bytes.Buffer // the output of plan --json
+	failures       []apply.HostFailure
+	code           command.ExitCode
+	hasBegun       bool // the step may have changed the host
+	hasRevision    bool // the step has left a revision, or its recovery will
 }
 
 func (s *step) name() string {

@@ -40,7 +40,7 @@ func (opts *runOptions) applySeveral(ctx context.Context, run *severalRun) error
 // newRunner returns the runner of a step. It adjusts opts, which must be a copy.
 func (run *severalRun) newRunner(opts *runOptions, s *step) *runner {
 	opts.step, opts.planFile = s, s.planFile
-	s.isLast = s == run.steps[len(run.steps)-1]
+	s.isLast, s.followsChanges = s == run.steps[len(run.steps)-1], run.has(func(other *step) bool { return other.hasBegun })
 	if s.destroysNew {
 		opts.rollback, opts.destroy = false, true
 	}

@@ -72,6 +72,7 @@ func (c *collector) collect(ctx context.Context) (err error) {
 	}
 	if c.env.Host.Booted {
 		c.addUnknown("failed units", c.addFailedUnits(ctx, applied))
+		c.addUnknown("the checks that runs broke", c.addBreaks(ctx))
 		c.addUnknown("changes that are not in effect", c.addNotInEffect(ctx, applied))
 		c.addUnknown("waiting upgrades", c.addUpgrades(ctx))
 		c.addUnknown("the verifications of the backup", c.addBackupNotes())
@@ -159,7 +160,7 @@ func (c *collector) addScroll(ctx context.Context, scroll *scrolls.Scroll) error
 	if err := c.addWaiting(ctx, &own); err != nil {
 		return err
 	}
-	for _, r := range checkcmd.RunChecks(ctx, c.env, c.world, c.snap, scroll) {
+	for _, r := range checkcmd.RunChecks(ctx, c.env, c.world, c.snap, c.withoutIgnoredChecks(scroll)) {
 		if r.Outcome != checkcmd.Skipped {
 			own.Checks++
 		}
@@ -169,6 +170,19 @@ func (c *collector) addScroll(ctx context.Context, scroll *scrolls.Scroll) error
 	}
 	c.Scrolls = append(c.Scrolls, own)
 	return nil
+}
+
+// withoutIgnoredChecks returns a copy of an applied scroll without the checks that ignore_checks covers.
+func (c *collector) withoutIgnoredChecks(scroll *scrolls.Scroll) *scrolls.Scroll {
+	ignored, _ := checkcmd.IgnoredChecks(c.env, []*scrolls.Scroll{scroll}) // addNotInEffect reports an unreadable policy
+	own := &scrolls.Scroll{Name: scroll.Name}
+	for _, leaf := range scroll.Leaves {
+		if checks.IsIgnored(ignored, checks.LeafPattern(leaf.Path)) {
+			leaf = &scrolls.Leaf{Path: leaf.Path, Policy: leaf.Policy}
+		}
+		own.Leaves = append(own.Leaves, leaf)
+	}
+	return own
 }
 
 // addWaysBack names the command that restores the data of each scroll that does not work after a failed or undone migration.
@@ -260,6 +274,27 @@ func (c *collector) addFailedUnits(ctx context.Context, applied []*scrolls.Scrol
 		*list = append(*list, status.Finding{Name: unit.Name, Cause: unit.Cause})
 	}
 	return err
+}
+
+// addBreaks lists the checks that one of golem's runs has broken, and that still fail.
+func (c *collector) addBreaks(ctx context.Context) error {
+	if !c.snap.HasBreaks || c.Busy != nil {
+		return nil
+	}
+	applied, err := apply.AppliedChecks(c.journal, c.snap, "")
+	if err != nil {
+		return err
+	}
+	ignored, policyErr := checkcmd.IgnoredChecks(c.env, applied)
+	breaks, err := apply.StillBroken(ctx, c.journal, c.env.Host, c.snap, ignored)
+	for _, b := range breaks {
+		scroll := b.Name
+		if !slices.ContainsFunc(c.Scrolls, func(row status.Scroll) bool { return row.Name == scroll }) {
+			scroll = "" // an upgrade or a destroy broke it, or --name leaves its scroll out
+		}
+		c.AddProblem(status.Check, scroll, c.env.UI.OneLine(b.Text()), b.Hint)
+	}
+	return cmp.Or(err, policyErr)
 }
 
 // addNotInEffect lists the services that have yet to reload a file changed by a scroll.

@@ -147,7 +147,8 @@ func WentDown(ctx context.Context, w *port.World, note *due.Note) (down, left []
 	for _, id := range ids {
 		u := found[id]
 		isStarting := !u.Loops() && (u.Job != "" || u.Active == "activating")
-		if u.Running() || isStarting || !u.Known() {
+		isLeftAlone := !u.Known() || (note.IsOld && !hasFailed(u))
+		if u.Running() || isStarting || isLeftAlone {
 			continue
 		}
 		// systemd stops a bound unit with an ordinary job, so its log cannot tell that apart from a person's stop.
@@ -162,6 +163,8 @@ func WentDown(ctx context.Context, w *port.World, note *due.Note) (down, left []
 	}
 	return down, left, nil
 }
+
+func hasFailed(u *Unit) bool { return u.Active == "failed" || u.Loops() }
 
 // wasStopped reports whether a unit's last job was a stop. A unit's properties cannot tell, since systemd forgets an
 // inactive unit. Without a readable log the answer is no, so that a unit which ran comes back.
@@ -190,6 +193,10 @@ func StartNoted(ctx context.Context, w *port.World, note *due.Note) (left []stri
 		}
 	}
 	u, err := Find(ctx, w, note.Unit)
+	if err == nil && note.IsOld && u.Active == "inactive" { // the boot is not meant to start the unit, or not yet
+		w.Due.Forget(note.Unit)
+		return left, nil
+	}
 	if err == nil && u.Known() {
 		u, err = AwaitStable(ctx, w, u)
 	}

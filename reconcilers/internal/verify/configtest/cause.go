@@ -101,3 +101,12 @@ func MayHoldSecrets(h *host.Host, file string) bool {
 	text := root.Read(file)
 	return info.Mode()&0o004 == 0 || h.Secrets.RedactMessage(text) != text
 }
+
+// NamedFiles returns the paths in the cause of a failed test, each also with its links resolved.
+func NamedFiles(h *host.Host, cause string) (files []string) {
+	for _, named := range namedFile().FindAllStringSubmatch(cause, -1) {
+		file := strings.TrimRight(named[1], ".;)`")
+		files = append(files, file, rootfs.Root(h.Root).Real(file))
+	}
+	return files
+}

@@ -39,9 +39,13 @@ type Scope struct {
 	Units []string `json:"units,omitempty"`
 	// Ignore has patterns of the checks that never count.
 	Ignore []string `json:"ignore,omitempty"`
+	// Only, if set, has the names of the only checks that count.
+	Only []string `json:"only,omitempty"`
 }
 
-func (s Scope) ignores(check string) bool { return configtest.Matches(s.Ignore, check) }
+func (s Scope) ignores(check string) bool {
+	return configtest.Matches(s.Ignore, check) || (s.Only != nil && !slices.Contains(s.Only, check))
+}
 
 // touches reports whether the run may change any of the paths, their parents or their children.
 func (s Scope) touches(paths ...string) bool {
@@ -81,7 +85,21 @@ type Expected struct {
 type Failure struct {
 	Check string `json:"check"`
 	Cause string `json:"cause"`
+	// Leaf and Hash identify a check of a scroll. They are empty for a built-in check.
+	Leaf string `json:"-"`
+	Hash string `json:"-"`
 }
+
+// Pattern returns the entry of ignore_checks that covers the check.
+func (f Failure) Pattern() string {
+	if f.Leaf != "" {
+		return LeafPattern(f.Leaf)
+	}
+	return f.Check
+}
+
+// LeafPattern returns the entry of ignore_checks for the checks of a leaf. An entry has no blanks.
+func LeafPattern(leaf string) string { return "check:" + strings.Join(strings.Fields(leaf), "?") }
 
 // Look runs the checks in a scope and returns their results. It checks nothing unless the host is booted.
 func Look(ctx context.Context, w *port.World, s Scope) *Health {
@@ -118,6 +136,23 @@ func (h *Health) Worse(ctx context.Context, w *port.World, e Expected) (worse []
 	if h == nil || !boot.IsUp(w.Host) {
 		return nil, nil
 	}
+	worse, notes, unseen := h.compare(ctx, w, e)
+	return worse, append(notes, slices.DeleteFunc(unseen, func(sentence string) bool { return slices.Contains(h.Unseen, sentence) })...)
+}
+
+// Recheck is Worse for the named checks alone. isAnswered is false if one of them could not run. h may be nil without names.
+func (h *Health) Recheck(ctx context.Context, w *port.World, names []string, e Expected) (failures []Failure, isAnswered bool) {
+	if len(names) == 0 {
+		return nil, true
+	}
+	only := *h
+	only.Scope.Only = names
+	failures, _, unseen := only.compare(ctx, w, e)
+	return failures, len(unseen) == 0
+}
+
+// compare is Worse, with the messages about the checks that cannot run as a third result.
+func (h *Health) compare(ctx context.Context, w *port.World, e Expected) (worse []Failure, notes, notSeen []string) {
 	var results []result
 	var beside sync.WaitGroup
 	named := probesOf(w.Host, e.Named)
@@ -152,12 +187,7 @@ func (h *Health) Worse(ctx context.Context, w *port.World, e Expected) (worse []
 		})
 		worse, results = append(worse, failures(w.Host, again)...), append(results, again...)
 	}
-	for _, sentence := range unseen(w.Host, results, err) {
-		if !slices.Contains(h.Unseen, sentence) {
-			notes = append(notes, sentence)
-		}
-	}
-	return sorted(worse), notes
+	return sorted(worse), notes, unseen(w.Host, results, err)
 }
 
 // probesOf returns the keys of the probes that read one of some files.

@@ -93,7 +93,7 @@ func runAll(ctx context.Context, probes []probe, isWanted func(probe) bool) []re
 func failures(h *host.Host, results []result) (all []Failure) {
 	for _, r := range results {
 		if r.failed() {
-			all = append(all, Failure{r.check, h.Secrets.RedactMessage(r.fault)})
+			all = append(all, Failure{Check: r.check, Cause: h.Secrets.RedactMessage(r.fault)})
 		}
 	}
 	return all

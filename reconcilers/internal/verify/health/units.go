@@ -194,7 +194,7 @@ func (v *view) unitFailure(ctx context.Context, w *port.World, id, why string) F
 			why += ": " + line
 		}
 	}
-	return Failure{"unit:" + id, firstLine(w.Host, why)}
+	return Failure{Check: "unit:" + id, Cause: firstLine(w.Host, why)}
 }
 
 // mayLogSecrets reports whether a unit's log may contain secrets that golem cannot mask.

@@ -67,7 +67,7 @@ func (c *comparison) worseUnits(ctx context.Context) (worse []Failure, notes []s
 		case v.why != "" && v.hasLog:
 			worse = append(worse, c.unitFailure(ctx, c.w, v.unit, v.why))
 		case v.why != "":
-			worse = append(worse, Failure{"unit:" + v.unit, v.why})
+			worse = append(worse, Failure{Check: "unit:" + v.unit, Cause: v.why})
 		}
 	}
 	if len(stopped) > 0 {
