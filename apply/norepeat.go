@@ -72,8 +72,10 @@ func (pl *planner) repeatBlocks() (blocks []Bar, err error) {
 		return nil, err
 	}
 	blocks, err = findRepeatBlocks(pl.Journal, pl.Lineage, all, pl.Now())
-	if pl.NoRepeat {
-		blocks = append(blocks, blockHeldMigrations(pl.Lineage, all, reconcilers.HeldMigrations(pl.Host))...)
+	if pl.NoRepeat && err == nil {
+		var held []reconcilers.HeldMigration
+		held, err = reconcilers.HeldMigrations(pl.Host)
+		blocks = append(blocks, blockHeldMigrations(pl.Lineage, all, held)...)
 	}
 	return slices.DeleteFunc(blocks, func(b Bar) bool { return b.refusal == nil && !pl.NoRepeat }), err
 }

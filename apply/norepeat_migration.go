@@ -101,9 +101,9 @@ func hashScript(sum io.Writer, h *host.Host, file string) {
 	if err != nil || !info.Mode().IsRegular() {
 		return // a missing script fails when it runs
 	}
-	text := port.ReadSmall(h, file)
+	text := port.ReadOrEmpty(h, file)
 	if strings.HasPrefix(text, "#!") || slices.Contains([]string{".sh", ".sql", ".py", ".rb", ".js", ".php", ".pl"}, path.Ext(file)) {
-		fmt.Fprintln(sum, file, text)
+		fmt.Fprintln(sum, file, text[:min(len(text), 64<<10)]) // journals have sums of this much
 	}
 }
 

@@ -48,4 +48,4 @@ func PendingSnapshot(h *host.Host) string {
 type HeldMigration = backup.HeldMigration
 
 // HeldMigrations lists the held migrations of a host.
-func HeldMigrations(h *host.Host) []HeldMigration { return backup.HeldMigrations(h) }
+func HeldMigrations(h *host.Host) ([]HeldMigration, error) { return backup.HeldMigrations(h) }

@@ -184,10 +184,10 @@ func comesBack(w *port.World, v single.View[linger]) bool {
 	return removed && !w.Applying && !isDeclaredAbsent
 }
 
-// loggedIn reports whether a user has a session, which keeps the user's systemd running.
+// loggedIn reports whether a user has a session, which keeps the user's systemd running. In doubt, the user has one.
 func loggedIn(w *port.World, uid int) bool {
-	state := port.ReadSmall(w.Host, fmt.Sprint("/run/systemd/users/", uid)) // logind's record; sd_uid_get_state(3) reads it, too
-	return strings.Contains(state, "STATE=active\n") || strings.Contains(state, "STATE=online\n")
+	state, err := port.ReadFile(w.Host, fmt.Sprint("/run/systemd/users/", uid)) // logind's record; sd_uid_get_state(3) reads it, too
+	return err != nil || strings.Contains(state, "STATE=active\n") || strings.Contains(state, "STATE=online\n")
 }
 
 // Prepare adds the user's systemd and its units to the plan's list of started or stopped units. It also records which

@@ -65,7 +65,7 @@ func (n numbering) forNew(w *port.World, all passwd.Lines, g *scrolls.Glyph, nam
 
 // isOnDisk reports whether the host's file has an account now. A plan may have removed it, as in a simulated recovery.
 func (n numbering) isOnDisk(h *host.Host, name string) bool {
-	return strings.Contains("\n"+port.ReadSmall(h, n.file), "\n"+name+":")
+	return strings.Contains("\n"+port.ReadOrEmpty(h, n.file), "\n"+name+":")
 }
 
 // homeOwners returns the uids and gids of the directories in /home and next to the glyph's home, except that home itself.

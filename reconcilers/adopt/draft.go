@@ -65,7 +65,7 @@ func (c *drafter) draft() *Draft {
 	slices.SortStableFunc(items, func(a, b *item) int {
 		return cmp.Or(compareLeaves(a.leaf, b.leaf), cmp.Compare(place(a), place(b)), cmp.Compare(a.path(), b.path()))
 	})
-	return &Draft{c.Options, items, c.remarks, c.suspects(), port.ReadSmall(c.w.Host, machineIDFile)}
+	return &Draft{c.Options, items, c.remarks, c.suspects(), port.ReadOrEmpty(c.w.Host, machineIDFile)}
 }
 
 const machineIDFile = "/etc/machine-id"

@@ -252,7 +252,7 @@ func (c *drafter) hasOnlyPublicWords(p, text string) bool {
 		file := path.Join(top, name)
 		isPackaged := c.owners[file] != "" || c.ucf[file] != ""
 		if n, err := c.w.Look(file); err == nil && n.WorldReadable() && isPackaged {
-			public = append(public, port.ReadSmall(c.w.Host, file)...)
+			public = append(public, port.ReadOrEmpty(c.w.Host, file)...)
 		}
 	}
 	isLoneWord := func(line string) bool { return len(strings.Fields(line)) == 1 }

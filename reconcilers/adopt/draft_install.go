@@ -183,7 +183,7 @@ func (c *drafter) addAnswers(in *installation) error {
 			continue
 		}
 		c.addFor(bringer.leaf, Proposal{"debconf", q.Name, "answered when " + q.Package + " was installed"})
-		if path.Base(q.Name) == path.Base(mailName) && port.ReadSmall(c.w.Host, mailName) == q.Value+"\n" { // the package writes that file
+		if path.Base(q.Name) == path.Base(mailName) && port.ReadOrEmpty(c.w.Host, mailName) == q.Value+"\n" { // the package writes that file
 			c.items = slices.DeleteFunc(c.items, func(it *item) bool { return it.path() == mailName })
 		}
 	}

@@ -36,7 +36,7 @@ func (c *drafter) references(it *item) (all []string, written map[string]bool) {
 	case home != "":
 		values["HOME"] = home
 	case host.Beneath(it.path(), "/etc/apache2"):
-		values.expand(port.ReadSmall(c.w.Host, "/etc/apache2/envvars"))
+		values.expand(port.ReadOrEmpty(c.w.Host, "/etc/apache2/envvars"))
 	}
 	text = values.expand(text)
 	written = map[string]bool{}

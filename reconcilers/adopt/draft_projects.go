@@ -25,7 +25,7 @@ func (c *drafter) addProjectFiles() error {
 			c.managed.known[p] = true
 			c.items = slices.DeleteFunc(c.items, func(other *item) bool { return other.path() == p })
 		}
-		c.learnSecrets(&content{data: []byte(port.ReadSmall(c.w.Host, files.EnvFile))})
+		c.learnSecrets(&content{data: []byte(port.ReadOrEmpty(c.w.Host, files.EnvFile))})
 		c.learnSecrets(&content{data: []byte(argumentsOf(it.attrs).content)})
 		for _, p := range files.ComposeFiles[1:] {
 			if c.find("file", p) == nil {

@@ -33,7 +33,11 @@ func (s *scanner) read() (err error) {
 	}
 	s.log = s.readLog()
 	s.readHistory()
-	for line := range strings.Lines(dpkg.StatOverrides(s.w.Host)) {
+	overrides, err := dpkg.StatOverrides(s.w.Host)
+	if err != nil {
+		return err
+	}
+	for line := range strings.Lines(overrides) {
 		if f := strings.SplitN(strings.TrimSpace(line), " ", 4); len(f) == 4 {
 			s.overrides[merged(f[3])] = f[:3]
 		}

@@ -20,7 +20,7 @@ func TestAllFileSystemsOfTheSandboxStayReadableAfterTheCommandExits(t *testing.T
 	}
 	out := b.capture(t, []op{{"write", "/mnt/tmpfs/new", "", 1}}, Options{})
 	for at, want := range map[string]string{"/mnt/tmpfs/new": "line 1\n", "/mnt/tmpfs/found": "found", "/mnt/ramfs/found": "found"} {
-		if got := port.ReadSmall(out.View(), at); got != want {
+		if got := port.ReadOrEmpty(out.View(), at); got != want {
 			t.Errorf("the view has %q in %s, want %q", got, at, want)
 		}
 	}

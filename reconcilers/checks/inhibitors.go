@@ -51,7 +51,11 @@ const storedLocks = "/run/systemd/inhibit"
 func hasStoredBlock(h *host.Host) bool {
 	names, err := h.ReadDir(storedLocks)
 	return err == nil && slices.ContainsFunc(names, func(name string) bool {
-		return !strings.HasSuffix(name, ".ref") && blocksShutdown().MatchString(port.ReadSmall(h, storedLocks+"/"+name))
+		if strings.HasSuffix(name, ".ref") {
+			return false
+		}
+		lock, err := port.ReadFile(h, storedLocks+"/"+name)
+		return err != nil || blocksShutdown().MatchString(lock) // an unreadable lock may block
 	})
 }
 

@@ -62,7 +62,7 @@ func newParameters(w *port.World, set []changeset.Path) ([]Parameter, error) {
 		if err != nil {
 			return nil, host.Wrap(err, "read", string(p.Path))
 		}
-		old := strings.Split(port.ReadSmall(w.Host, string(p.Path)), "\n")
+		old := strings.Split(port.ReadOrEmpty(w.Host, string(p.Path)), "\n")
 		for line := range strings.SplitSeq(string(text), "\n") {
 			name, value, ok := strings.Cut(line, "=")
 			next := Parameter{Name: strings.TrimPrefix(strings.TrimSpace(name), "-"), After: strings.Join(strings.Fields(value), " ")}

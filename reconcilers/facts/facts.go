@@ -90,14 +90,14 @@ func Hostname(h *host.Host) string {
 			return name
 		}
 	}
-	return cmp.Or(strings.TrimSpace(port.ReadSmall(h, "/etc/hostname")), "localhost")
+	return cmp.Or(strings.TrimSpace(port.ReadOrEmpty(h, "/etc/hostname")), "localhost")
 }
 
 // osRelease parses os-release(5). Missing values are empty.
 func osRelease(h *host.Host) map[string]string {
-	text := port.ReadSmall(h, "/etc/os-release")
+	text := port.ReadOrEmpty(h, "/etc/os-release")
 	if text == "" {
-		text = port.ReadSmall(h, "/usr/lib/os-release")
+		text = port.ReadOrEmpty(h, "/usr/lib/os-release")
 	}
 	return assignments(text)
 }
@@ -116,13 +116,13 @@ func assignments(text string) map[string]string {
 // selinuxMode returns "enforcing", "permissive" or "disabled". For a host that is not booted, that is its configured mode.
 func selinuxMode(h *host.Host) string {
 	if boot.IsUp(h) {
-		switch strings.TrimSpace(port.ReadSmall(h, "/sys/fs/selinux/enforce")) {
+		switch strings.TrimSpace(port.ReadOrEmpty(h, "/sys/fs/selinux/enforce")) {
 		case "1":
 			return "enforcing"
 		case "0":
 			return "permissive"
 		}
-	} else if mode := strings.ToLower(assignments(port.ReadSmall(h, "/etc/selinux/config"))["SELINUX"]); mode == "enforcing" || mode == "permissive" {
+	} else if mode := strings.ToLower(assignments(port.ReadOrEmpty(h, "/etc/selinux/config"))["SELINUX"]); mode == "enforcing" || mode == "permissive" {
 		return mode
 	}
 	return "disabled"
@@ -162,7 +162,7 @@ func container(h *host.Host) string {
 	if !h.Booted {
 		return ""
 	}
-	if kind := strings.TrimSpace(port.ReadSmall(h, "/run/systemd/container")); kind != "" {
+	if kind := strings.TrimSpace(port.ReadOrEmpty(h, "/run/systemd/container")); kind != "" {
 		return kind
 	}
 	if _, err := os.Stat("/.dockerenv"); err == nil {
@@ -188,7 +188,7 @@ func MachineID(h *host.Host) string {
 	if !h.Booted {
 		return ""
 	}
-	id := strings.TrimSpace(port.ReadSmall(h, "/etc/machine-id"))
+	id := strings.TrimSpace(port.ReadOrEmpty(h, "/etc/machine-id"))
 	if len(id) != 32 {
 		return ""
 	}

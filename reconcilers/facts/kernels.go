@@ -48,6 +48,6 @@ func NewKernels(h *host.Host, uptime time.Duration) ([]string, error) {
 
 // initStart is the machine's uptime when process 1 started: a container boots later than its kernel.
 func initStart(h *host.Host) time.Duration {
-	stat, _ := proc.ParseStat(port.ReadSmall(h, "/proc/1/stat")) // a failure gives 0, the kernel's own start
+	stat, _ := proc.ParseStat(port.ReadOrEmpty(h, "/proc/1/stat")) // a failure gives 0, the kernel's own start
 	return stat.StartedAt
 }

@@ -27,7 +27,7 @@ func WantsReboot(h *host.Host) *Reboot {
 		return nil
 	}
 	_ = f.Close()
-	names := strings.Fields(port.ReadSmall(h, rebootFile+".pkgs"))
+	names := strings.Fields(port.ReadOrEmpty(h, rebootFile+".pkgs"))
 	slices.Sort(names)
 	return &Reboot{Packages: append([]string{}, slices.Compact(names)...)}
 }

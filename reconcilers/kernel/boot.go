@@ -153,5 +153,5 @@ func textOf(w *port.World, file string) string {
 	if n, ok := w.Planned(file); ok && n.Data != nil {
 		return string(n.Data)
 	}
-	return port.ReadSmall(w.Host, file)
+	return port.ReadOrEmpty(w.Host, file)
 }

@@ -79,8 +79,8 @@ func moduleInFile(file string) string {
 
 // builtIn reports whether a module is built into the running kernel.
 func builtIn(w *port.World, name string) bool {
-	release := sysctl.Plain(port.ReadSmall(w.Host, procSys+"kernel/osrelease"))
-	for line := range strings.Lines(port.ReadSmall(w.Host, "/lib/modules/"+release+"/modules.builtin")) {
+	release := sysctl.Plain(port.ReadOrEmpty(w.Host, procSys+"kernel/osrelease"))
+	for line := range strings.Lines(port.ReadOrEmpty(w.Host, "/lib/modules/"+release+"/modules.builtin")) {
 		if moduleInFile(line) == name {
 			return true
 		}

@@ -34,7 +34,7 @@ func inFile(w *port.World, file, kind string, declare func(line string) (id stri
 		return nil
 	}
 	var ids []string
-	for line := range strings.Lines(port.ReadSmall(w.Host, file)) {
+	for line := range strings.Lines(port.ReadOrEmpty(w.Host, file)) {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' || line[0] == ';' {
 			continue
 		}

@@ -20,7 +20,7 @@ type moduleUse struct {
 
 // usage parses a module's line in /proc/modules. It returns false if the module is not loaded.
 func usage(w *port.World, name string) (moduleUse, bool) {
-	for line := range strings.Lines(port.ReadSmall(w.Host, "/proc/modules")) {
+	for line := range strings.Lines(port.ReadOrEmpty(w.Host, "/proc/modules")) {
 		if f := strings.Fields(line); len(f) > 3 && f[0] == name {
 			count, err := strconv.Atoi(f[2])
 			if err != nil {

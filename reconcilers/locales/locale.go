@@ -190,7 +190,7 @@ func (l locales) Adopt(ctx context.Context, w *port.World, name string) (scrolls
 }
 
 func hasLine(w *port.World, file, line string) bool {
-	return strings.Contains("\n"+port.ReadSmall(w.Host, file), "\n"+line+"\n")
+	return strings.Contains("\n"+port.ReadOrEmpty(w.Host, file), "\n"+line+"\n")
 }
 
 // InFile implements port.FileAdopter: the locales that a file names, if golem can declare all of them.
@@ -199,7 +199,7 @@ func (l locales) InFile(ctx context.Context, w *port.World, file string) []strin
 		return nil
 	}
 	var names []string
-	for line := range strings.Lines(port.ReadSmall(w.Host, file)) {
+	for line := range strings.Lines(port.ReadOrEmpty(w.Host, file)) {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
 			continue
 		}

@@ -39,7 +39,10 @@ func (mounts) AfterReboot(ctx context.Context, w *port.World, store port.Store, 
 func (e *mounter) undoBoot(line spec) error {
 	now, err := e.look()
 	isMounted := err == nil && now.holds(e.w, e.target, line)
-	if !isMounted || isSystems(e.target) || optionsAtBoot(e.w, e.target) != nil {
+	if !isMounted || isSystems(e.target) {
+		return err
+	}
+	if table, err := port.ReadFile(e.w.Host, host.Fstab); err != nil || optionsAtBoot(e.w, table, e.target) != nil {
 		return err
 	}
 	if by, _, err := users(e.w, e.target, line); err != nil || by != "" {
@@ -60,7 +63,7 @@ func (e *mounter) undoBoot(line spec) error {
 
 // bornSinceBoot reports whether a directory is known to be younger than process 1.
 func bornSinceBoot(h *host.Host, dir string) bool {
-	first, isKnown := proc.ParseStat(port.ReadSmall(h, "/proc/1/stat"))
+	first, isKnown := proc.ParseStat(port.ReadOrEmpty(h, "/proc/1/stat"))
 	var st linux.Statx_t
 	var uptime unix.Timespec
 	if !isKnown || isSystems(dir) || unix.ClockGettime(linux.CLOCK_BOOTTIME, &uptime) != nil {

@@ -46,7 +46,7 @@ func wantOptions(w *port.World, v single.View[Mount], t single.Target[Mount]) (s
 
 	added, dropped := lists.Without(lists.Without(unchecked, wasUnchecked), others), lists.Without(wasUnchecked, unchecked)
 	if v.First() {
-		added = lists.Without(added, optionsAtBoot(w, v.Resource))
+		added = lists.Without(added, optionsAtBoot(w, port.ReadOrEmpty(w.Host, host.Fstab), v.Resource))
 	}
 	if later := slices.Concat(added, dropped); len(later) > 0 {
 		t.Warnings = append(t.Warnings, port.Warning{Argument: "options", Message: fmt.Sprintf(
@@ -115,9 +115,9 @@ func undeclared(w *port.World, v single.View[Mount], found bool) (settings, erro
 	return s, nil
 }
 
-// optionsAtBoot returns the options of a target's line in the host's /etc/fstab.
-func optionsAtBoot(w *port.World, target string) []string {
-	table, written := port.ReadSmall(w.Host, host.Fstab), target
+// optionsAtBoot returns the options of a target's line in the text of /etc/fstab.
+func optionsAtBoot(w *port.World, table, target string) []string {
+	written := target
 	for line := range strings.Lines(table) {
 		words := strings.Fields(line)
 		if len(words) < 2 || path.Base(words[1]) != path.Base(target) {

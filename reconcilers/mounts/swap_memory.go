@@ -22,7 +22,7 @@ type swapArea struct {
 // readSwapAreas returns the active swap space by its real path.
 func readSwapAreas(h *host.Host) map[string]swapArea {
 	areas := map[string]swapArea{}
-	for line := range strings.Lines(port.ReadSmall(h, "/proc/swaps")) {
+	for line := range strings.Lines(port.ReadOrEmpty(h, "/proc/swaps")) {
 		f := strings.Fields(line)
 		if len(f) < 5 || f[0] == "Filename" {
 			continue
@@ -43,7 +43,7 @@ func parseKibibytes(text string) int64 {
 
 // availableMemory returns MemAvailable in bytes, or 0 if the kernel does not tell.
 func availableMemory(h *host.Host) int64 {
-	for line := range strings.Lines(port.ReadSmall(h, "/proc/meminfo")) {
+	for line := range strings.Lines(port.ReadOrEmpty(h, "/proc/meminfo")) {
 		if f := strings.Fields(line); len(f) > 1 && f[0] == "MemAvailable:" {
 			return parseKibibytes(f[1])
 		}

@@ -68,7 +68,7 @@ func (m Mount) withExtDefaults(w *port.World) Mount {
 		return m
 	}
 	shown := strings.Split(m.SystemOptions, ",")
-	for word := range strings.FieldsSeq(port.ReadSmall(w.Host, "/proc/fs/ext4/"+path.Base(devices.Resolve(w, m.Source))+"/options")) {
+	for word := range strings.FieldsSeq(port.ReadOrEmpty(w.Host, "/proc/fs/ext4/"+path.Base(devices.Resolve(w, m.Source))+"/options")) {
 		if (settings{}).take(word, togglesOf(m.Type), valuesOf(m.Type)) && !slices.Contains(shown, word) {
 			m.SystemOptions += "," + word
 		}
@@ -94,7 +94,7 @@ func (m Mount) holds(w *port.World, target string, want spec) bool {
 		return false // only a subdirectory is mounted
 	case strings.HasPrefix(m.Source, "/dev/loop"):
 		_, name := host.Split(m.Source)
-		file := strings.TrimSpace(port.ReadSmall(w.Host, "/sys/block/"+name+"/loop/backing_file"))
+		file := strings.TrimSpace(port.ReadOrEmpty(w.Host, "/sys/block/"+name+"/loop/backing_file"))
 		return source == file || source == m.Source
 	case isSystems(target) && m.Type == want.typ && slices.Contains(deviceless, m.Type):
 		return true // whoever mounted /dev/shm may have called it "tmpfs", "shm" or "none"

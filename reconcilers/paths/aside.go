@@ -73,7 +73,11 @@ func checkAside(w *port.World, dir string) error {
 	if key := editedIn(w, dir); key != "" {
 		return fmt.Errorf("%s holds a file that %s edits, which golem could not undo there; apply the scroll once without the two, and then with this", p, key)
 	}
-	if user, found := passwd.HomeIn(w, dir); found {
+	user, err := passwd.HomeIn(w, dir)
+	if err != nil {
+		return port.WrapWithHint(host.Wrap(err, "look for homes in", dir), "golem removes no home, so it must be able to read "+passwd.PasswdFile)
+	}
+	if user != "" {
 		return fmt.Errorf("%s is the home of %s, or holds it; golem removes no home", p, host.Quoted(user))
 	}
 	return nil

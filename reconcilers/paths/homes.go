@@ -62,7 +62,7 @@ func homeAround(w *port.World, path string) *home {
 // links, because a home may be on a dead network mount.
 func readHomes(w *port.World) map[string]*home {
 	homes, exists := map[string]*home{}, map[string]bool{}
-	for line := range strings.Lines(port.ReadSmall(w.Host, passwd.PasswdFile)) {
+	for line := range strings.Lines(port.ReadOrEmpty(w.Host, passwd.PasswdFile)) {
 		name, uid := passwd.Field(line, 0), passwd.Number(line, passwd.PasswdUID)
 		exists[name] = true
 		if uid >= firstPersonUID && uid <= lastPersonUID {

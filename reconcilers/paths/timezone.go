@@ -18,7 +18,7 @@ func warnOfStaleZoneName(w *port.World, t *port.Turn) {
 		return
 	}
 	_, zone, _ := strings.Cut(string(t.Replacement.To.Target), "/zoneinfo/")
-	old := strings.TrimSpace(port.ReadSmall(w.Host, zoneNameFile))
+	old := strings.TrimSpace(port.ReadOrEmpty(w.Host, zoneNameFile))
 	isSame := strings.TrimPrefix(old, "Etc/") == strings.TrimPrefix(zone, "Etc/")
 	if zone == "" || old == "" || isSame {
 		return

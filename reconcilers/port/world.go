@@ -2,7 +2,6 @@ package port
 
 import (
 	"context"
-	"io"
 	"path"
 	"time"
 
@@ -252,24 +251,4 @@ func (w *World) DirExists(dir string) bool {
 		w.Host.Trace.Lose(err) // the log of host reads misses this lookup, so mark it incomplete
 	}
 	return err == nil
-}
-
-// ReadSmall returns the first 64 KiB of a file on the host, or "" on any error.
-func ReadSmall(h *host.Host, path string) string {
-	w := NewWorld(h, nil)
-	defer w.Close()
-	at, err := w.Resolve(path, true)
-	if err != nil {
-		return ""
-	}
-	f, err := h.OpenAt(at.Real)
-	if err != nil {
-		return ""
-	}
-	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, 1<<16))
-	if err != nil {
-		return ""
-	}
-	return string(data)
 }

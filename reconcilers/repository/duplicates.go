@@ -60,7 +60,7 @@ func warnOfCopies(w *port.World, g *scrolls.Glyph) []port.Warning {
 	}
 	var all []port.Warning
 	for _, file := range otherSources(w, g) {
-		if !isManaged(w, file) && slices.ContainsFunc(entriesOf(file, port.ReadSmall(w.Host, file)), own[0].overlaps) {
+		if !isManaged(w, file) && slices.ContainsFunc(entriesOf(file, port.ReadOrEmpty(w.Host, file)), own[0].overlaps) {
 			all = append(all, port.Warning{Argument: "url", Message: fmt.Sprintf(
 				"%s has this archive, too, and apt warns of that at each update. Remove the archive there, or declare the file absent.", host.Quoted(file))})
 		}

@@ -76,6 +76,6 @@ func otherSources(w *port.World, g *scrolls.Glyph) []string {
 	args := argumentsOf(g.Attrs)
 	_, address, _ := strings.Cut(strings.TrimSuffix(publicURL(args), "/"), ":")
 	return slices.DeleteFunc(files, func(file string) bool {
-		return file == sourceFile(args.name) || !strings.Contains(fields(port.ReadSmall(w.Host, file)), strings.TrimPrefix(address, "//"))
+		return file == sourceFile(args.name) || !strings.Contains(fields(port.ReadOrEmpty(w.Host, file)), strings.TrimPrefix(address, "//"))
 	})
 }

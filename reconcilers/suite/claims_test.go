@@ -67,7 +67,7 @@ type fileKeeper struct {
 func (fileKeeper) Name(*scrolls.Glyph) string { return editorFile }
 
 func (fileKeeper) Look(_ context.Context, w *port.World, file string) (string, error) {
-	return port.ReadSmall(w.Host, file), nil
+	return port.ReadOrEmpty(w.Host, file), nil
 }
 
 func (k fileKeeper) Want(context.Context, *port.World, single.View[string]) (single.Target[string], error) {

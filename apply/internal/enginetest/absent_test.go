@@ -2,6 +2,7 @@ package enginetest
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -446,5 +447,27 @@ func TestADirectoryKeepsItsModeWhenARollbackMovesItAsideAgain(t *testing.T) {
 	}
 	if diff := applytest.Compare(was, h.Fingerprint(t, true)); diff != "" {
 		t.Errorf("the leaf was not undone exactly:\n%s", diff)
+	}
+}
+
+func TestAPurgeSparesAHomeHoweverLongTheListOfUsersIs(t *testing.T) {
+	var users strings.Builder
+	for i := range 30_000 {
+		fmt.Fprintf(&users, "user%d:x:%d:100:One of many:/home/user%[1]d:/bin/sh\n", i, 2000+i)
+	}
+	users.WriteString("ada:x:1000:1000::/srv/data/ada:/bin/sh\n")
+	h := applytest.HostWith(t, map[string]string{"/srv/data/ada/thesis": "x", "/etc/passwd": users.String()})
+	purge := applytest.ScrollOf(applytest.LeafOf("one", applytest.Glyph("directory", scrolls.Attrs{"path": "/srv/data", "ensure": "absent", "purge": true})))
+	if _, err := h.Apply(purge, "run"); err == nil || !strings.Contains(err.Error(), "is the home of ada") {
+		t.Errorf("with many users: %v", err)
+	}
+	if err := os.Truncate(h.RootDir+"/etc/passwd", 65<<20); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := h.Apply(purge, "run"); err == nil || !strings.Contains(err.Error(), "/etc/passwd") {
+		t.Errorf("with a list that golem cannot read whole: %v", err)
+	}
+	if h.ReadFile(t, "/srv/data/ada/thesis") != "x" {
+		t.Error("the home is gone")
 	}
 }

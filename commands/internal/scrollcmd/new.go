@@ -197,9 +197,9 @@ scroll "base" {
 
 func exampleGlyphs(env *command.Env) []string {
 	all := []string{"line \"db\" {\n  path = \"/etc/hosts\"\n  line = \"10.0.0.5 db.internal\"\n}"}
-	if port.ReadSmall(env.Host, "/etc/debian_version") != "" {
+	if port.ReadOrEmpty(env.Host, "/etc/debian_version") != "" {
 		all = append(all, "apt \"curl\" {}")
-	} else if port.ReadSmall(env.Host, "/etc/dnf/dnf.conf") != "" {
+	} else if port.ReadOrEmpty(env.Host, "/etc/dnf/dnf.conf") != "" {
 		all = append(all, "dnf \"rsync\" {}")
 	}
 	if env.Host.InitName() == "systemd" {

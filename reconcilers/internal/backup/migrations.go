@@ -215,11 +215,16 @@ func (m HeldMigration) IsOfRelease(key scrolls.Key) bool {
 }
 
 // HeldMigrations lists the host's held migrations.
-func HeldMigrations(h *host.Host) []HeldMigration {
+func HeldMigrations(h *host.Host) ([]HeldMigration, error) {
 	if !h.Booted {
-		return nil
+		return nil, nil
 	}
-	return append(heldIn(port.ReadSmall(h, pending.StateDir+"/"+heldFile)), heldProjects(h)...)
+	migrations, err := port.ReadFile(h, pending.StateDir+"/"+heldFile)
+	if err != nil {
+		return nil, err
+	}
+	projects, err := heldProjects(h)
+	return append(heldIn(migrations), projects...), err
 }
 
 func heldIn(record string) (held []HeldMigration) {

@@ -113,15 +113,19 @@ func (p *placer) holdProject() error {
 }
 
 // heldProjects lists the projects that a restore by hand has left stopped, and whose containers have not run since.
-func heldProjects(h *host.Host) (held []HeldMigration) {
+func heldProjects(h *host.Host) (held []HeldMigration, _ error) {
+	projects, err := port.ReadFile(h, pending.StateDir+"/"+heldProjectsFile)
+	if err != nil {
+		return nil, err
+	}
 	w := port.NewWorld(h, nil)
 	defer w.Close()
-	for _, line := range linesOf(port.ReadSmall(h, pending.StateDir+"/"+heldProjectsFile)) {
+	for _, line := range linesOf(projects) {
 		project, text, _ := strings.Cut(line, "\t")
 		since, err := time.Parse(time.RFC3339Nano, text)
 		if err == nil && compose.IsStoppedSince(context.Background(), w, project, since) {
 			held = append(held, HeldMigration{Application: project, Key: scrolls.MakeKey(compose.Sort, project), Since: since})
 		}
 	}
-	return held
+	return held, nil
 }

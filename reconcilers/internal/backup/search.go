@@ -152,7 +152,7 @@ func (r *searcher) newSearch(ctx context.Context, all items, d *declared, server
 	journal := restic.Literal(r.journal) + "*"
 	excluded := slices.DeleteFunc(slices.Clone(r.scope.exclude), func(pattern string) bool { return !restic.IsValid(pattern) })
 	s.skipped = restic.Parse(slices.Concat(excluded, r.scope.ownPatterns(), []string{journal}))
-	known := slices.Concat(r.ignore, all.values("ignore"), strings.Fields(port.ReadSmall(r.host, "/proc/swaps")))
+	known := slices.Concat(r.ignore, all.values("ignore"), strings.Fields(port.ReadOrEmpty(r.host, "/proc/swaps")))
 	for _, it := range all.sorted() {
 		paths, _, err := it.allPaths(ctx, r.host)
 		if err != nil {

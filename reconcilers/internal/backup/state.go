@@ -68,7 +68,7 @@ func (s *hostState) isNewHost() bool { return !s.has(seriesFile) }
 // machine identifies this machine. A cloned virtual machine often keeps its machine id, but gets another UUID.
 func (s *hostState) machine() string {
 	uuid, _ := os.ReadFile("/sys/class/dmi/id/product_uuid") // many machines have none
-	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(port.ReadSmall(s.host, path.Join(s.dirs.root, "/etc/machine-id"))+string(uuid))))
+	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(port.ReadOrEmpty(s.host, path.Join(s.dirs.root, "/etc/machine-id"))+string(uuid))))
 }
 
 // repositoryHash has the format of sha256sum(1).

@@ -71,7 +71,7 @@ func IsSetUp(w *port.World) bool { return w.InForce(ProgramKey) != nil || exists
 
 // HasSavedDatabase reports whether the last backup has found a database's files in a compose project.
 func HasSavedDatabase(h *host.Host, project string) bool {
-	return strings.Contains("\n"+port.ReadSmall(h, StateDir+"/"+ProjectDatabasesFile), "\n"+project+"\t")
+	return strings.Contains("\n"+port.ReadOrEmpty(h, StateDir+"/"+ProjectDatabasesFile), "\n"+project+"\t")
 }
 
 // exists reports whether a path exists. Only root can look into StateDir, and only root restores.
@@ -102,7 +102,7 @@ func describe(h *host.Host, item string) string {
 }
 
 func jobFile(h *host.Host, item, name string) string {
-	return strings.TrimSpace(port.ReadSmall(h, Dir+"/"+item+"/"+name))
+	return strings.TrimSpace(port.ReadOrEmpty(h, Dir+"/"+item+"/"+name))
 }
 
 // ReadFile returns a small file of a pending item from its snapshot, and false if the snapshot has no such file.

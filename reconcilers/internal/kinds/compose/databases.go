@@ -186,7 +186,7 @@ func (t *turn) dataVersions(m *model, name string) ([]string, error) {
 			}
 		}
 		for _, file := range t.findFiles(dir, "PG_VERSION") {
-			if version := strings.TrimSpace(port.ReadSmall(t.w.Host, file)); versionForm().MatchString(version) {
+			if version := strings.TrimSpace(port.ReadOrEmpty(t.w.Host, file)); versionForm().MatchString(version) {
 				versions[version] = true
 			}
 		}

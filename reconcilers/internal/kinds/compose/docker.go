@@ -181,7 +181,7 @@ func (c client) statusOf(in *inspection) status {
 		return statusDown
 	}
 	// A job and a stopped server both exit with 0. Only docker's own file records that somebody stopped a container.
-	config := port.ReadSmall(c.w.Host, path.Join(path.Dir(in.HostnamePath), "config.v2.json"))
+	config := port.ReadOrEmpty(c.w.Host, path.Join(path.Dir(in.HostnamePath), "config.v2.json"))
 	if strings.Contains(config, `"HasBeenManuallyStopped":true`) {
 		return statusDown
 	}

@@ -70,7 +70,11 @@ func readOptions(w *port.World, planned map[string]host.Node) (string, error) {
 				return "", host.Wrap(err, "read", file)
 			}
 		case !isPlanned || n.Size > 0: // a change of the mode keeps the content
-			all.WriteString(port.ReadSmall(w.Host, file))
+			text, err := port.ReadFile(w.Host, file)
+			if err != nil {
+				return "", err
+			}
+			all.WriteString(text)
 		}
 		all.WriteByte('\n')
 	}

@@ -39,12 +39,12 @@ func runningClusters(w *port.World) map[int]string {
 	dirs := map[int]string{}
 	const portLine, socketLine = 3, 4 // of postmaster.pid
 	for _, file := range glob(w, postgresRuntime+"/*.pid") {
-		pid, _ := strconv.Atoi(strings.TrimSpace(port.ReadSmall(w.Host, file))) // an error gives 0, which matches no process
+		pid, _ := strconv.Atoi(strings.TrimSpace(port.ReadOrEmpty(w.Host, file))) // an error gives 0, which matches no process
 		data := proc.Of(pid).Link("cwd")
 		if data == "" {
 			continue
 		}
-		lines := strings.Split(port.ReadSmall(w.Host, data+"/postmaster.pid"), "\n")
+		lines := strings.Split(port.ReadOrEmpty(w.Host, data+"/postmaster.pid"), "\n")
 		if len(lines) <= socketLine || !path.IsAbs(lines[socketLine]) {
 			continue
 		}

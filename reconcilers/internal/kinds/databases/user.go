@@ -252,7 +252,7 @@ func (u *User) setPassword(w *port.World, s *server, password string) error {
 		return nil
 	}
 	// The salt is deterministic, because applying a saved plan must compute the same step again.
-	machine := port.Remember(w, "machine id", func() string { return port.ReadSmall(w.Host, "/etc/machine-id") })
+	machine := port.Remember(w, "machine id", func() string { return port.ReadOrEmpty(w.Host, "/etc/machine-id") })
 	salt := sha256.Sum256([]byte(machine + "\x00" + u.At.resource()))
 	methods, err := engines[u.At.Engine].withPassword(s.catalog, u.At, u.Methods, password, salt[:16])
 	if err != nil || slices.Equal(methods, u.Methods) {

@@ -2,6 +2,8 @@ package dataset
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 	"slices"
 	"strings"
 
@@ -83,7 +85,9 @@ func refuseTakenNames(w *port.World, withData []*scrolls.Glyph) (mistakes []port
 		if g.Kind != "dataset" || w.Record(port.PathSort, file) != nil {
 			continue
 		}
-		if text := port.ReadSmall(w.Host, file); text != "" && !strings.HasPrefix(text, header) {
+		text, err := port.ReadFile(w.Host, file)
+		isUnreadable := err != nil && !errors.Is(err, fs.ErrPermission) // only a plan runs without root, and the apply asks again
+		if isUnreadable || (text != "" && !strings.HasPrefix(text, header)) {
 			mistakes = append(mistakes, problem.OfAll(withData[i:i+1], "name", "Name is taken",
 				file+" names data already. Choose another name, or delete that file if the dataset replaces it.")...)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"io/fs"
 	"maps"
 	"path"
 	"slices"
@@ -150,7 +151,11 @@ func plannedText(w *port.World, file string) (string, error) {
 	case isPlanned && !w.Applying && n.Type != host.File:
 		return "", nil
 	case !isPlanned || w.Applying || !hasContent:
-		return port.ReadSmall(w.Host, at.Real), nil
+		text, err := port.ReadFile(w.Host, at.Real)
+		if errors.Is(err, fs.ErrPermission) || errors.Is(err, port.ErrNotRegular) {
+			return "", nil
+		}
+		return text, err
 	}
 	content, err := swap.Open(n, w.Blobs)
 	if err != nil {

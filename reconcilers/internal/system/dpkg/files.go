@@ -87,9 +87,8 @@ func ReadDiversions(h *host.Host) ([]Diversion, error) {
 	return all, err
 }
 
-// StatOverrides returns the list of dpkg-statoverride, with a line "user group mode path" for each path; "" if it
-// cannot be read.
-func StatOverrides(h *host.Host) string { return port.ReadSmall(h, StatOverrideFile) }
+// StatOverrides returns the list of dpkg-statoverride, with a line "user group mode path" for each path.
+func StatOverrides(h *host.Host) (string, error) { return port.ReadFile(h, StatOverrideFile) }
 
 // OverriddenPaths returns the paths that have a stat override, and both ends of each diversion.
 func OverriddenPaths(h *host.Host) (map[string]bool, error) {

@@ -150,7 +150,7 @@ func TestNoOtherPackageReadsTheFilesOfDpkg(t *testing.T) {
 func TestTheCheckForReadersOfDpkgFilesDetectsViolations(t *testing.T) {
 	for body, want := range map[string]int{
 		`os.ReadFile("/var/lib/dpkg/status")`:                                  1,
-		`port.ReadSmall(h, dpkg.MarksFile)`:                                    1,
+		`port.ReadOrEmpty(h, dpkg.MarksFile)`:                                  1,
 		`s.lines(path.Join(info, name+".md5sums"), take)`:                      1,
 		`file := dpkg.Dir + "/arch"; h.OpenAt(file)`:                           1,
 		`for _, f := range []string{"/a", dpkg.StatusFile} { readFile(h, f) }`: 1,

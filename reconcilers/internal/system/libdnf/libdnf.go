@@ -46,7 +46,7 @@ func Interpreter(w *port.World) (string, error) {
 	if n, err := w.Lstat(at.Real); err != nil || n.Type != host.File {
 		return "", ErrNoDnf
 	}
-	text := port.ReadSmall(w.Host, at.Real)
+	text := port.ReadOrEmpty(w.Host, at.Real)
 	first, _, _ := strings.Cut(text, "\n")
 	words := strings.Fields(strings.TrimPrefix(first, "#!"))
 	switch {

@@ -188,18 +188,22 @@ func (a Lines) GroupsOf(name string) []string {
 	return slices.Compact(groups)
 }
 
-// HomeIn returns the first user whose home is at or below dir, also through links. Unlike Read, it does not need root.
-func HomeIn(w *port.World, dir string) (user string, found bool) {
+// HomeIn returns the first user whose home is at or below dir, also through links, or "". Unlike Read, it does not need root.
+func HomeIn(w *port.World, dir string) (user string, err error) {
+	users, err := port.ReadFile(w.Host, PasswdFile)
+	if err != nil {
+		return "", err
+	}
 	isInside := func(home string) bool { return home == dir || host.Beneath(home, dir) }
-	for line := range strings.Lines(port.ReadSmall(w.Host, PasswdFile)) {
+	for line := range strings.Lines(users) {
 		home := Field(line, PasswdHome)
 		if home == "" {
 			continue
 		}
 		// For a home that golem cannot resolve, as on a dead network mount, compare only the path as written.
 		if at, err := w.Resolve(home, true); isInside(home) || (err == nil && isInside(at.Real)) {
-			return Field(line, 0), true
+			return Field(line, 0), nil
 		}
 	}
-	return "", false
+	return "", nil
 }

@@ -112,11 +112,18 @@ var (
 // readOverrides reads needrestart's configuration.
 func readOverrides(h *host.Host) ([]override, error) {
 	const dir = "/etc/needrestart"
-	text := port.ReadSmall(h, dir+"/needrestart.conf")
+	text, err := port.ReadFile(h, dir+"/needrestart.conf")
+	if err != nil {
+		return nil, err
+	}
 	names, err := h.ReadDir(dir + "/conf.d")
 	for _, name := range slices.Sorted(slices.Values(names)) {
 		if path.Ext(name) == ".conf" {
-			text += "\n;" + port.ReadSmall(h, dir+"/conf.d/"+name)
+			more, err := port.ReadFile(h, dir+"/conf.d/"+name)
+			if err != nil {
+				return nil, err
+			}
+			text += "\n;" + more
 		}
 	}
 	return append(parseBlacklist(text), parseOverrides(text)...), err

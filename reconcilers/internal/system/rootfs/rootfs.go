@@ -22,8 +22,8 @@ func (r Root) Path(p string) string { return path.Join(string(r), p) }
 
 func (r Root) inside(name string) string { return path.Join("/", strings.TrimPrefix(name, string(r))) }
 
-// Read returns the text of a regular file, up to 8 MiB.
-func (r Root) Read(p string) string { return r.Head(p, 8<<20) }
+// Read returns the text of a regular file, up to 64 MiB, which is also the limit of an account file.
+func (r Root) Read(p string) string { return r.Head(p, 64<<20) }
 
 // Head returns the first bytes of a regular file. It opens no pipe or device.
 func (r Root) Head(p string, most int64) string {

@@ -88,7 +88,7 @@ func textsOf(w *port.World, unit string) []string {
 			if name == "" || len(all) > 0 {
 				continue
 			}
-			if text := port.ReadSmall(w.Host, path.Join(dir, name)); text != "" {
+			if text := port.ReadOrEmpty(w.Host, path.Join(dir, name)); text != "" {
 				all = append(all, text)
 			}
 		}
@@ -100,7 +100,7 @@ func textsOf(w *port.World, unit string) []string {
 		}
 		for _, name := range names {
 			if strings.HasSuffix(name, ".conf") {
-				all = append(all, port.ReadSmall(w.Host, path.Join(dir, unit+".d", name)))
+				all = append(all, port.ReadOrEmpty(w.Host, path.Join(dir, unit+".d", name)))
 			}
 		}
 	}

@@ -98,7 +98,7 @@ func (m *Manager) beneathMask(w *port.World, id string) string {
 				n, err = w.Lstat(at)
 			}
 			if err == nil && n.Type == host.File && n.Size > 0 {
-				return port.ReadSmall(w.Host, at)
+				return port.ReadOrEmpty(w.Host, at)
 			}
 		}
 	}

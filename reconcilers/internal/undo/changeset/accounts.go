@@ -53,7 +53,9 @@ func (pl *planner) undoAccounts() error {
 	if len(users)+len(groups) > 0 && pl.rules.Mode != Plain {
 		pl.keepUsed(false, users)
 		pl.keepUsed(true, groups)
-		pl.keepPrimaryGroups(users, groups)
+		if err := pl.keepPrimaryGroups(users, groups); err != nil {
+			return err
+		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(users)) {
 		switch user := (Account{false, name}); {
@@ -97,13 +99,20 @@ func NewAccounts(w *port.World, p *Path) []Account {
 }
 
 // keepPrimaryGroups stops the undo from deleting a group that is still the primary group of a remaining user.
-func (pl *planner) keepPrimaryGroups(users, groups map[string]int) {
+func (pl *planner) keepPrimaryGroups(users, groups map[string]int) error {
 	now, err := pl.observe(passwd.PasswdFile)
-	text, ok := readSmall(pl.h, pl.blobs, passwd.PasswdFile, now)
-	if err != nil || !ok {
-		return // without users, no group is a primary one
+	if err != nil {
+		return err
 	}
-	if p := pl.own[passwd.PasswdFile]; p != nil {
+	text, ok := readSmall(pl.h, pl.blobs, passwd.PasswdFile, now)
+	if !ok { // a link, or no file
+		onHost, err := port.ReadFile(pl.h, passwd.PasswdFile)
+		if err != nil {
+			return err
+		}
+		text = []byte(onHost)
+	}
+	if p := pl.own[passwd.PasswdFile]; p != nil && ok {
 		if after, ok := readSmall(pl.h, pl.blobs, passwd.PasswdFile, pl.revert(p, now).to); ok {
 			text = after
 		}
@@ -119,6 +128,7 @@ func (pl *planner) keepPrimaryGroups(users, groups map[string]int) {
 			}
 		}
 	}
+	return nil
 }
 
 func (a Account) String() string {

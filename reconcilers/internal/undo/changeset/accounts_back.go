@@ -15,7 +15,7 @@ import (
 // AccountsBack returns file changes that, when passed to Undo, restore deleted accounts and their group memberships.
 // files has /etc/passwd and the like from before the deletion. An account whose ID is now taken gets a free one;
 // renumbered maps old IDs to new ones, also for accounts that were already recreated.
-func AccountsBack(w *port.World, files []swap.PathNode, accounts []Account) (set []Path, renumbered map[passwd.ID]int) {
+func AccountsBack(w *port.World, files []swap.PathNode, accounts []Account) (set []Path, renumbered map[passwd.ID]int, _ error) {
 	texts := map[string][]byte{}
 	for _, f := range files {
 		if text, ok := readSmall(w.Host, w.Blobs, f.Path, f.Node); ok {
@@ -25,7 +25,11 @@ func AccountsBack(w *port.World, files []swap.PathNode, accounts []Account) (set
 	renumbered = map[passwd.ID]int{}
 	missing := map[Account]bool{}
 	for group, file := range map[bool]string{false: passwd.PasswdFile, true: passwd.GroupFile} {
-		was, is := numbers(texts[file], idField), numbers([]byte(port.ReadSmall(w.Host, file)), idField)
+		now, err := port.ReadFile(w.Host, file)
+		if err != nil {
+			return nil, nil, err
+		}
+		was, is := numbers(texts[file], idField), numbers([]byte(now), idField)
 		taken := slices.Collect(maps.Values(is))
 		for _, a := range accounts {
 			old, existed := was[a.Name]
@@ -45,11 +49,14 @@ func AccountsBack(w *port.World, files []swap.PathNode, accounts []Account) (set
 	for _, at := range slices.Sorted(maps.Keys(texts)) {
 		with, without := tables[at].split(at, texts[at], missing, renumbered)
 		now, err := Look(w.Host, w.Dirs, at)
-		if err == nil && now.Type == host.File && !slices.Equal(with, without) {
+		if err != nil {
+			return nil, nil, err
+		}
+		if now.Type == host.File && !slices.Equal(with, without) {
 			set = append(set, Path{Path: host.Bytes(at), Before: host.WithContent(now, with), After: host.WithContent(now, without), Temp: swap.TempName()})
 		}
 	}
-	return set, renumbered
+	return set, renumbered, nil
 }
 
 // freeNumber returns an account's old ID if it is free, and otherwise the next ID that is neither taken nor reserved.

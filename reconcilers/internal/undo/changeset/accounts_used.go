@@ -77,7 +77,11 @@ func (pl *planner) whyStays(a Account, number int) (why, heir string) {
 	case pl.rules.Packages.userOfAccount(a.Name) != "":
 		return "the package " + pl.rules.Packages.userOfAccount(a.Name) + " uses it", ""
 	case a.Group && len(all) == 0:
-		if joined := pl.joined(a.Name); len(joined) > 0 {
+		joined, err := pl.joined(a.Name)
+		if err != nil {
+			return "golem cannot tell who joined it: " + err.Error(), ""
+		}
+		if len(joined) > 0 {
 			return port.AndList(joined) + " joined it", ""
 		}
 	}
@@ -111,8 +115,12 @@ func (pl *planner) afterUndo(at string) (host.Node, bool) {
 
 // joined returns the users that were added to a group outside golem's recorded commands and packages, for example by
 // hand. It omits users that the run has already planned to remove.
-func (pl *planner) joined(group string) []string {
-	joined := membersOf([]byte(port.ReadSmall(pl.h, passwd.GroupFile)), group)
+func (pl *planner) joined(group string) ([]string, error) {
+	groups, err := port.ReadFile(pl.h, passwd.GroupFile)
+	if err != nil {
+		return nil, err
+	}
+	joined := membersOf([]byte(groups), group)
 	recorded := slices.Concat(pl.set, pl.rules.Accounts.Recorded)
 	for _, h := range pl.shared[passwd.GroupFile] {
 		recorded = append(recorded, *h.path)
@@ -128,7 +136,7 @@ func (pl *planner) joined(group string) []string {
 	}
 	return slices.DeleteFunc(joined, func(name string) bool {
 		return slices.ContainsFunc(pl.w.Earlier, func(t *port.Turn) bool { return t.Sort == port.UserSort && t.Resource == name && t.Removes() })
-	})
+	}), nil
 }
 
 // membersOf returns a group's members, given the content of /etc/group.

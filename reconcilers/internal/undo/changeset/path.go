@@ -141,10 +141,14 @@ func hasBytes(n host.Node) bool {
 	return n.Src != nil || n.Data != nil || n.Local != "" || n.Blob != ""
 }
 
-// readSmall returns the content of the file n, of at most maxText bytes. If n has no stored content, it reads the
-// given path on the host. It returns false if the content is unavailable or does not match n's hash.
+// readSmall returns the content of the file n, of at most maxText bytes unless it is an account file. If n has no stored
+// content, it reads the given path on the host. It returns false if the content is unavailable or does not match n's hash.
 func readSmall(h *host.Host, blobs host.Blobs, at string, n host.Node) ([]byte, bool) {
-	if n.Type != host.File || n.Size > maxText {
+	limit := int64(maxText)
+	if IsAccounts(at) {
+		limit = host.MaxEditSize
+	}
+	if n.Type != host.File || n.Size > limit {
 		return nil, false
 	}
 	open := func() (io.ReadCloser, error) { return swap.Open(n, blobs) }
@@ -156,6 +160,6 @@ func readSmall(h *host.Host, blobs host.Blobs, at string, n host.Node) ([]byte, 
 		return nil, false
 	}
 	defer src.Close()
-	data, err := io.ReadAll(io.LimitReader(src, maxText+1))
+	data, err := io.ReadAll(io.LimitReader(src, limit+1))
 	return data, err == nil && host.FileNode(data).Hash == n.Hash
 }

@@ -1,6 +1,8 @@
 package changeset
 
 import (
+	"errors"
+	"io/fs"
 	"path"
 	"slices"
 	"strings"
@@ -27,7 +29,8 @@ func (pl *planner) isInUse(at string) bool {
 	return Within(at, pl.runtimeDirs...)
 }
 
-// claimedRuntimeFiles returns the paths in /run that the remaining unit files and tmpfiles.d rules mention.
+// claimedRuntimeFiles returns the paths in /run that the remaining unit files and tmpfiles.d rules mention. A file that
+// cannot be read may mention any path.
 func (pl *planner) claimedRuntimeFiles() (claimed []string) {
 	for _, dir := range slices.Concat(host.UnitDirs, tmpfilesDirs) {
 		names, _ := pl.w.Names(dir) // a missing directory has no files
@@ -38,7 +41,10 @@ func (pl *planner) claimedRuntimeFiles() (claimed []string) {
 			if err != nil || n.Type != host.File || goes {
 				continue
 			}
-			text := port.ReadSmall(pl.h, at)
+			text, err := port.ReadFile(pl.h, at)
+			if err != nil && !errors.Is(err, fs.ErrPermission) { // only a plan runs without root, and the apply asks again
+				return []string{"/run"}
+			}
 			if slices.Contains(tmpfilesDirs, dir) {
 				claimed = append(claimed, tmpfilesDirsIn(text)...)
 			} else {

@@ -98,9 +98,9 @@ func (p *Program) namedPaths(h *host.Host) ([]string, error) {
 	}
 	for _, file := range slices.Concat(p.Files, p.Units) {
 		if host.Beneath(file, "/etc/logrotate.d") {
-			patterns = append(patterns, rotatedLogs(port.ReadSmall(h, file))...)
+			patterns = append(patterns, rotatedLogs(port.ReadOrEmpty(h, file))...)
 		} else if own := slices.Contains(p.Units, file); own || (host.HoldsUnits(file) && path.Ext(file) != "") {
-			patterns = append(patterns, namedByUnit(path.Base(file), port.ReadSmall(h, file), own)...)
+			patterns = append(patterns, namedByUnit(path.Base(file), port.ReadOrEmpty(h, file), own)...)
 		}
 	}
 	if slices.ContainsFunc(p.Units, func(file string) bool { return path.Ext(file) == ".mount" }) {

@@ -40,12 +40,16 @@ func (s *Search) followLink(m state.MovedDir, link host.Node, marks []mark) (sta
 	}
 	m.To = at.Real
 	name := host.Quoted(m.To)
+	fstab, err := port.ReadFile(w.Host, host.Fstab)
+	if err != nil {
+		return m, err
+	}
 	switch {
 	case target.Type == host.Absent:
 		return m, port.WithHint(name+" is not there", "mount its disk, or correct the link")
 	case target.Type != host.Dir:
 		return m, foreignError{fmt.Errorf("%s is no directory", name)}
-	case !target.Mount && awaitsMount(w, m):
+	case !target.Mount && awaitsMount(w, m, fstab):
 		return m, port.WithHint(name+" is empty, and its disk is not mounted", "mount the disk")
 	case m.To == m.From || len(marks) == 0:
 		m.To = m.From
@@ -84,9 +88,9 @@ func answers(h *host.Host, link string) bool {
 
 // awaitsMount reports whether a move's target is empty because its disk is not mounted: it was a mount point before, or
 // is under an unmounted entry of /etc/fstab.
-func awaitsMount(w *port.World, m state.MovedDir) bool {
+func awaitsMount(w *port.World, m state.MovedDir, fstab string) bool {
 	lacksDisk := m.Mount && m.To == m.From
-	for _, entry := range mountinfo.ParseFstab(port.ReadSmall(w.Host, host.Fstab)) {
+	for _, entry := range mountinfo.ParseFstab(fstab) {
 		if point := strings.TrimRight(entry.Target, "/"); point != "" && within(m.To, point) {
 			n, err := w.Host.Glance(w.Dirs, point)
 			lacksDisk = lacksDisk || (err == nil && !n.Mount)

@@ -164,9 +164,12 @@ func (a account) losesAccess(at string) bool {
 
 // inOverrides finds the account in dpkg-statoverride's list. dpkg refuses to run if that list names a missing account.
 func (a account) inOverrides() []Use {
-	overrides := dpkg.StatOverrides(a.w.Host)
+	overrides, err := dpkg.StatOverrides(a.w.Host)
+	if err != nil {
+		return []Use{unknown(dpkg.StatOverrideFile, err.Error())}
+	}
 	if _, changes := a.planned(dpkg.StatOverrideFile); changes {
-		overrides = a.head(dpkg.StatOverrideFile, maxText)
+		overrides = a.head(dpkg.StatOverrideFile, host.MaxEditSize)
 	}
 	for line := range strings.Lines(overrides) {
 		user, rest, _ := strings.Cut(line, " ")

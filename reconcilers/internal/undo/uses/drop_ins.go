@@ -54,7 +54,7 @@ func conffileTimes(h *host.Host) map[string]int64 {
 			continue
 		}
 		if list, err := os.Lstat(path.Join(h.Root, dpkg.InfoFile{Owner: info.Owner, Kind: "list"}.Path())); err == nil {
-			for file := range strings.FieldsSeq(port.ReadSmall(h, info.Path())) {
+			for file := range strings.FieldsSeq(port.ReadOrEmpty(h, info.Path())) {
 				times[file] = list.ModTime().UnixNano()
 			}
 		}

@@ -10,12 +10,13 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/claims"
+	"golem/reconcilers/internal/system/passwd"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 )
 
-// maxText is the most bytes that golem reads of one file.
+// maxText is the most bytes that golem reads of one file, except an account file.
 const maxText = 1 << 20
 
 const (
@@ -26,7 +27,12 @@ const (
 
 // read returns a file's content after the planned changes. It returns "" if the file will be removed, is binary, or is
 // unreadable.
-func (v *view) read(name string) string { return v.head(name, maxText) }
+func (v *view) read(name string) string {
+	if slices.Contains(passwd.AllFiles, name) {
+		return v.head(name, host.MaxEditSize)
+	}
+	return v.head(name, maxText)
+}
 
 func (v *view) head(name string, size int64) string {
 	if v.willBeRemoved(name) || (v.IsUnread != nil && v.IsUnread(name)) {

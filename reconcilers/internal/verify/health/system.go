@@ -42,7 +42,11 @@ func (l *lookup) dpkgFault(ctx context.Context) (string, error) {
 			return "dpkg's helper " + fault, nil
 		}
 	}
-	for line := range strings.Lines(dpkg.StatOverrides(l.host)) {
+	overrides, err := dpkg.StatOverrides(l.host)
+	if err != nil {
+		return "", err
+	}
+	for line := range strings.Lines(overrides) {
 		fields := strings.Fields(line)
 		if len(fields) < 4 {
 			return "syntax error in " + dpkg.StatOverrideFile, nil

@@ -125,7 +125,7 @@ SELECT table_name, column_name, column_type FROM information_schema.columns WHER
 func hashTables(ctx context.Context, w *port.World, resource string) string {
 	var all []byte
 	for _, name := range dbconfigNames(w.Host, resource) {
-		settings := parseSettings(port.ReadSmall(w.Host, "/etc/dbconfig-common/"+name+".conf"))
+		settings := parseSettings(port.ReadOrEmpty(w.Host, "/etc/dbconfig-common/"+name+".conf"))
 		if settings["install"] != "true" {
 			continue
 		}

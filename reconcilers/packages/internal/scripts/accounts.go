@@ -1,6 +1,7 @@
 package scripts
 
 import (
+	"errors"
 	"maps"
 	"path"
 	"slices"
@@ -72,9 +73,13 @@ func (s *survey) usesAccount(resource, name string) bool {
 		}
 	}
 	files := s.shipped.Paths[resource]
-	return slices.ContainsFunc(changeset.UnitFiles(files), func(file string) bool { return namesAccount(port.ReadSmall(s.w.Host, file), name) }) ||
+	mayName := func(file string, names func(text, name string) bool) bool {
+		text, err := port.ReadFile(s.w.Host, file)
+		return (err != nil && !errors.Is(err, port.ErrNotRegular)) || names(text, name) // a package's paths include directories
+	}
+	return slices.ContainsFunc(changeset.UnitFiles(files), func(file string) bool { return mayName(file, namesAccount) }) ||
 		slices.ContainsFunc(files, func(file string) bool {
-			return strings.HasSuffix(path.Dir(file), "/sysusers.d") && mentions(port.ReadSmall(s.w.Host, file), name)
+			return strings.HasSuffix(path.Dir(file), "/sysusers.d") && mayName(file, mentions)
 		})
 }
 

@@ -82,7 +82,11 @@ func (c *comeback) lose(at host.Bytes, why string) {
 }
 
 func (c *comeback) findPlaces(v view, seen map[host.Bytes]bool) error {
-	_, c.renumbered = changeset.AccountsBack(v.w, c.AccountFiles, c.Accounts)
+	_, renumbered, err := changeset.AccountsBack(v.w, c.AccountFiles, c.Accounts)
+	if err != nil {
+		return err
+	}
+	c.renumbered = renumbered
 	var data []string
 	for _, t := range c.Trees {
 		data = append(data, string(t.Path))
@@ -233,7 +237,10 @@ func (t *transaction) putBack() (err error) {
 	}
 	for _, c := range t.returning { // restore all accounts first: one package's data may be owned by another's account
 		author, _ := t.db.Split(c.effect.Resource)
-		accounts, _ := changeset.AccountsBack(t.w, c.AccountFiles, c.Accounts)
+		accounts, _, err := changeset.AccountsBack(t.w, c.AccountFiles, c.Accounts)
+		if err != nil {
+			return err
+		}
 		if err := t.revertAs(author, accounts); err != nil {
 			return err
 		}

@@ -49,7 +49,7 @@ func UnitFiles(h *host.Host, paths []string) ([]string, error) {
 			return nil, err
 		}
 		for _, name := range slices.Sorted(slices.Values(names)) {
-			first, _, _ := strings.Cut(port.ReadSmall(h, path.Join(dir, name)), "\n")
+			first, _, _ := strings.Cut(port.ReadOrEmpty(h, path.Join(dir, name)), "\n")
 			if systemd.Suffix(name) != "" && strings.HasPrefix(first, "#") && mentions(first, path.Base(generator)) {
 				all = append(all, path.Join(dir, name))
 			}

@@ -149,7 +149,11 @@ func (r *restorer) alternativeCommands() (all [][]string, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if port.ReadSmall(r.w.Host, file) == before {
+		now, err := port.ReadFile(r.w.Host, file)
+		if err != nil {
+			return nil, err
+		}
+		if now == before {
 			continue
 		}
 		was, left := dpkg.Installations(name, before), dpkg.Installations(name, after)

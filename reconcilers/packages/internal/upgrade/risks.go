@@ -31,7 +31,7 @@ func kernelRelease(at string) string {
 }
 
 func runningKernel(h *host.Host) string {
-	return strings.TrimSpace(port.ReadSmall(h, "/proc/sys/kernel/osrelease"))
+	return strings.TrimSpace(port.ReadOrEmpty(h, "/proc/sys/kernel/osrelease"))
 }
 
 // WhyItStays returns an error with a hint if golem must not roll back this upgrade automatically, and otherwise nil.
