@@ -3,6 +3,7 @@ package effect
 import (
 	"fmt"
 	"strings"
+	"syscall"
 	"testing"
 
 	"golem/e2e/internal/harness"
@@ -56,4 +57,52 @@ func TestNginx(t *testing.T) {
 	declare(m, fullWatch, nginx, listen(84), triggered("nginx", "reload", site))
 	apply(m, 0).warns().quotes()
 	lacks(t, status(m).text, "refused the reload")
+}
+
+// nginx tries a taken port for 2.5 seconds, and logs each try. sshd has the port 22.
+func TestEachReloadOfNginxIsJudgedByItsOwnLines(t *testing.T) {
+	t.Parallel()
+	m := machine.Boot(t)
+	m.Must("systemctl", "start", "ssh")
+	m.Must("apt-get", "install", "--yes", "nginx-light")
+	m.Must("systemctl", "start", "nginx")
+	site := func(n int) string { return fmt.Sprintf("/etc/nginx/sites-enabled/s%d", n) }
+	answer := func(n int, text, more string) string {
+		return fmt.Sprintf("server { listen 8%d; %s return 200 %s; }\n", n, more, text)
+	}
+	sites := func(policy, text, inSecond string) {
+		leaf := func(name, glyph string) string { return fmt.Sprintf("scroll %q {\n%s\n}", name, glyph) }
+		m.Declare(policy + strings.Join([]string{
+			leaf("s1", file(site(1), answer(1, text, ""))), leaf("s2", file(site(2), answer(2, text, inSecond))),
+			leaf("s3", file(site(3), answer(3, text, ""))), leaf("server", `service "nginx" { reload_on = ["/etc/nginx"] }`),
+		}, "\n"))
+	}
+	serves := func(texts ...string) {
+		t.Helper()
+		for i, text := range texts {
+			m.Holds(site(i+1), answer(i+1, text, ""))
+			m.Until(fmt.Sprintf("site %d answers %s", i+1, text), func() bool {
+				return strings.HasSuffix(strings.TrimSpace(m.Run("bash", "-c", machine.PageOf(81+i)).Stdout), text)
+			})
+		}
+	}
+	const takenPort = "listen 22;"
+	sites(machine.NoWatch, "first", "")
+	apply(m, 0)
+
+	// The reloads of the search for the guilty leaf follow each other closely.
+	for _, watch := range []string{"0s", "1s"} {
+		sites(fmt.Sprintf("policy { stays_up = %q }\n", watch), "after"+watch, takenPort)
+		harness.Says(t, m.ApplyFails(3), "bind() to 0.0.0.0:22 failed")
+		serves("after"+watch, "first", "after"+watch)
+	}
+
+	// With nothing set, golem is killed during the tries. Their lines do not excuse the same port in the next run.
+	m.Sh("rm -r /var/lib/golem; : >/var/log/nginx/error.log")
+	m.Declare(file(site(2), answer(2, "killed", takenPort)) + "\n" + triggered("nginx", "reload", site(2)))
+	run := m.Start(append([]string{"golem"}, machine.ApplySite...)...)
+	m.Until("nginx tries the port", func() bool { return strings.Contains(m.Read("/var/log/nginx/error.log"), "bind()") })
+	m.Signal(run, syscall.SIGKILL)
+	harness.Says(t, m.ApplyFails(3), "bind() to 0.0.0.0:22 failed")
+	serves("after1s", "first", "after1s")
 }

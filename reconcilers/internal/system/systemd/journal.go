@@ -21,6 +21,7 @@ const maxJournalBytes = 4 << 20
 // A LogEntry is one message in systemd's journal.
 type LogEntry struct {
 	Text     string
+	Raw      string        // the message as it was sent, if that is not plain text
 	IsUrgent bool          // the priority is err or higher
 	At       time.Duration // by the monotonic clock
 	Time     time.Time     // when the message was sent, or else when journald read it
@@ -81,7 +82,7 @@ func parseJournal(records []byte) (entries []LogEntry) {
 		priority, err := strconv.Atoi(record.Priority)
 		about := cmp.Or(record.AboutSystem, record.AboutUser)
 		entries = append(entries, LogEntry{
-			Text: PlainText(text), IsUrgent: err == nil && priority <= 3, At: time.Duration(record.Time) * time.Microsecond,
+			Text: PlainText(text), Raw: string(binary), IsUrgent: err == nil && priority <= 3, At: time.Duration(record.Time) * time.Microsecond,
 			Time: time.UnixMicro(cmp.Or(record.Sent, record.Received)), JobType: record.JobType, JobResult: record.JobResult,
 			invocation: cmp.Or(about, record.Sender), bySystemd: about != "",
 		})

@@ -47,6 +47,13 @@ func (m *Manager) recordAction(h *host.Host, args []string) (done []func(error))
 	return done
 }
 
+// LastAction returns when this process last started, stopped, restarted or reloaded a system unit, if it has.
+func LastAction(h *host.Host, unit string) (at time.Time, hasActed bool) {
+	stored, hasActed := actionLogOf(h).times.Load(System.Label(unit))
+	at, _ = stored.(time.Time)
+	return at, hasActed
+}
+
 // lastAction returns when golem last started, stopped, restarted or reloaded a unit. If it never did, as for a unit that
 // systemd started as a dependency, it returns the start time of golem's process.
 func (m *Manager) lastAction(h *host.Host, unit string) time.Time {

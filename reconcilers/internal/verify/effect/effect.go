@@ -6,7 +6,8 @@
 // subsystems.go has the parts of the base system that load files on request, like netplan.
 // certificates.go finds the servers that name a certificate, and objections.go reads what a server says about a reload.
 // refusals.go has the table of known servers, lockout.go finds the services that lose access to a path, tables.go finds
-// Postfix's unbuilt tables, and zones.go the zones that BIND has not loaded.
+// Postfix's unbuilt tables, and zones.go the zones that BIND has not loaded. loading.go waits for the end of a reload, and
+// language.go turns a log into English.
 //
 // All of this is evidence, not proof. A source that cannot be read (no journald, no inotify, no root) yields no
 // finding and no error, but the report names an unread log. The package never changes the host. The tests with real servers are in e2e/effect.
@@ -27,6 +28,8 @@
 //
 //   - An error is old if the unit also logged it since its previous start or reload; after a restart, also at its previous
 //     start. If the journal no longer has that start, an error is only quoted. So is a warning of deprecation.
+//     A known server's refusal of a whole reload is never old.
+//   - A translated log must come from gettext, and be readable: not Japanese in the locale C.
 //   - A log file needs timestamps with a year, in local time or UTC. Otherwise each error in its last 256 KiB is old.
 //   - Lines about a client's request are skipped. One that names a changed file must have an address or an HTTP method for that.
 //   - Of a flood, the first few thousand lines are read. A line that may quote a file with secrets is withheld.

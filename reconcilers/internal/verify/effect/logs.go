@@ -29,9 +29,12 @@ const (
 
 // A logLine is one line of a journal or log file.
 type logLine struct {
-	text     string
-	isUrgent bool          // the journal has the line with priority err or higher
-	at       time.Duration // by the monotonic clock; 0 in a file
+	text string
+	raw  string // the bytes in the log, which may not be UTF-8
+	// untranslated is the line as the server wrote it, if text is golem's translation into English.
+	untranslated string
+	isUrgent     bool          // the journal has the line with priority err or higher
+	at           time.Duration // by the monotonic clock; 0 in a file
 	// logged is the wall-clock time, rounded up by at most precision. It is zero if unknown.
 	logged    time.Time
 	precision time.Duration
@@ -70,7 +73,7 @@ func readJournal(ctx context.Context, h *host.Host, unit string, selection ...st
 	entries, isComplete := queryJournal(ctx, h, unit, selection...)
 	for _, entry := range entries {
 		text := strings.ReplaceAll(entry.Text, "\n", " ")
-		lines = append(lines, logLine{text: text, isUrgent: entry.IsUrgent, at: entry.At, logged: entry.Time})
+		lines = append(lines, logLine{text: text, raw: entry.Raw, isUrgent: entry.IsUrgent, at: entry.At, logged: entry.Time})
 	}
 	return lines, isComplete
 }
@@ -141,7 +144,7 @@ func readLogFile(name string, from, to int64) (lines []logLine) {
 	text, _ := io.ReadAll(io.NewSectionReader(f, from, to-from)) // the lines before an error still count
 	for line := range strings.Lines(string(text)) {
 		if line, isWhole := strings.CutSuffix(line, "\n"); isWhole {
-			lines = append(lines, logLine{text: systemd.PlainText(line)})
+			lines = append(lines, logLine{text: systemd.PlainText(line), raw: line})
 		}
 	}
 	return lines

@@ -49,6 +49,8 @@ type Monitor struct {
 	leafState
 	suspended     map[string]leafState // of the open leaves, by path
 	firstLogSizes map[string]int64     // each log file's size before this run first started or reloaded its service
+	// recoveredAt has the time at which the recovery from a crash, just before this run, started or reloaded a unit.
+	recoveredAt map[string]time.Time
 	// The report prefers the errors that name a changed file.
 	quotesOnChanges, otherQuotes []LoggedError
 }
@@ -62,10 +64,11 @@ func (f *Forecast) Monitor(ctx context.Context, w *port.World, ignore []string, 
 		},
 		forecast: f, world: w, root: rootfs.Root(w.Host.Root), failsLeaves: failsLeaves, began: monotonicNow(),
 		earlier: f.verifiedEarlier(ctx, w), firstLogSizes: map[string]int64{}, suspended: map[string]leafState{},
+		recoveredAt: map[string]time.Time{},
 	}
 	if m.isLive() {
 		m.hasBind = !m.root.Lacks("/usr/sbin/named")
-		systemd.Observe(w.Host, m.beforeAction)
+		systemd.Observe(w.Host, func(verb, unit string) func(error) { return m.beforeAction(ctx, verb, unit) })
 		for _, a := range f.actions { // a package's script may stop a unit without golem
 			m.ports.track(a.unit, openFiles(m.root, a.unit))
 		}
@@ -125,14 +128,21 @@ func (m *Monitor) AddTrigger(t port.Trigger, g *scrolls.Glyph, resource string) 
 
 // beforeAction starts to watch a unit and the services that are part of it. It is called after the configuration test,
 // just before systemctl runs.
-func (m *Monitor) beforeAction(verb, unit string) (done func(error)) {
+func (m *Monitor) beforeAction(ctx context.Context, verb, unit string) (done func(error)) {
 	if systemd.Suffix(unit) != "service" {
 		return func(error) {}
 	}
 	units := append([]string{unit}, m.followers(unit)...)
 	isReplaced := func(u *watch) bool { return slices.Contains(units, u.unit) }
 	m.dropWatches(isReplaced)
+	last, hasActed := systemd.LastAction(m.host, unit)
 	for _, id := range units {
+		if hasActed && last.Before(wallTime(m.began)) {
+			m.recoveredAt[id] = last
+		}
+		if verb != "stop" && verb != "start" {
+			m.awaitLoaded(ctx, id, last)
+		}
 		open := openFiles(m.root, id)
 		m.ports.track(id, open)
 		if verb != "stop" {
@@ -201,6 +211,7 @@ func (m *Monitor) dropWatches(drop func(*watch) bool) {
 func (m *Monitor) CheckUnits(ctx context.Context) (key scrolls.Key, err error) {
 	defer m.dropWatches(func(*watch) bool { return true })
 	for _, u := range m.watches {
+		m.awaitLoaded(ctx, u.unit, wallTime(u.at))
 		m.noteUnopened(u)
 	}
 	for _, u := range m.watches {

@@ -30,7 +30,7 @@ func (l logLine) rejectsReload() bool {
 }
 
 // noteObjection keeps a reloaded unit's files pending, if the unit has logged that it refuses the reload, or that the files
-// need a restart. A refusal counts here even if it fails no leaf, as when the server also refused its previous reload.
+// need a restart. A refusal counts here even if it fails no leaf, as in a rollback.
 func (m *Monitor) noteObjection(u *watch, lines []logLine) {
 	lines = lines[:min(len(lines), maxExaminedLines)]
 	server := knownServerOf(u.unit)

@@ -46,14 +46,19 @@ func loadsIn(messages []systemd.LogEntry) (loads []load) {
 // A baseline selects the part of a service's log from before this run. An error that appears there is not blamed on
 // the run.
 type baseline struct {
-	loads []load // newest first
-	verb  string
+	loads  []load // newest first
+	verb   string
+	server knownServer
 }
 
 func (m *Monitor) readBaseline(ctx context.Context, u *watch) baseline {
 	// If the query fails, errors are compared with all earlier log lines.
 	messages, _ := queryJournal(ctx, m.host, u.unit, "_PID=1", "UNIT="+u.unit, until(m.began), "--reverse", "--lines=1000")
-	return baseline{loadsIn(messages), u.verb}
+	b := baseline{loads: loadsIn(messages), verb: u.verb, server: knownServerOf(u.unit)}
+	if at := m.recoveredAt[u.unit]; len(b.loads) > 0 && at.After(b.loads[0].began) {
+		b.loads[0].began = at // the lines just before are about the change that the recovery has undone
+	}
+	return b
 }
 
 // includes reports whether a log line may date from the unit's previous start or reload, or later. If golem has
@@ -71,7 +76,8 @@ func (b baseline) includes(line logLine) bool {
 }
 
 // withoutOld drops the errors that the service had already logged before this run. It keeps those caused by a change
-// that golem rolled back, or the same bad change would pass at the second attempt.
+// that golem rolled back, or the same bad change would pass at the second attempt. It also keeps the refusal of a whole
+// reload, since the change is then not in effect, however often the server has refused before.
 func (m *Monitor) withoutOld(found, earlier []logLine, b baseline, changed []string) []logLine {
 	isOld := map[string]bool{}
 	for _, line := range earlier {
@@ -80,7 +86,7 @@ func (m *Monitor) withoutOld(found, earlier []logLine, b baseline, changed []str
 		}
 	}
 	return slices.DeleteFunc(found, func(l logLine) bool {
-		return isOld[l.fingerprint()] && !slices.Contains(m.UndoneErrors, l.fingerprint())
+		return isOld[l.fingerprint()] && !slices.Contains(m.UndoneErrors, l.fingerprint()) && !b.server.isRefusal(l)
 	})
 }
 

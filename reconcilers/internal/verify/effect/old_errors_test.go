@@ -35,7 +35,7 @@ func TestAnErrorCountsAsPreexistingOnlyIfLoggedSinceTheServicesPreviousStartOrRe
 	} {
 		earlier := []logLine{{text: "syntax error in /etc/a.ini:3", logged: time.UnixMilli(c.at)}}
 		found := []logLine{{text: "syntax error in /etc/a.ini:7"}}
-		left := new(Monitor).withoutOld(found, earlier, baseline{loadsIn(messages), c.verb}, []string{"/etc/a.ini"})
+		left := new(Monitor).withoutOld(found, earlier, baseline{loads: loadsIn(messages), verb: c.verb}, []string{"/etc/a.ini"})
 		if isOld := len(left) == 0; isOld != c.isOld {
 			t.Errorf("%s: old is %t", name, isOld)
 		}
@@ -60,7 +60,9 @@ func TestTimestampsInALogFileAreTrustedOnlyIfTheLastMatchesItsMtime(t *testing.T
 			t.Fatal(err)
 		}
 		got := readDatedLines(name, maxFileBytes)[0]
-		since := func(d time.Duration) bool { return baseline{[]load{{began: written.Add(d)}}, reload}.includes(got) }
+		since := func(d time.Duration) bool {
+			return baseline{loads: []load{{began: written.Add(d)}}, verb: reload}.includes(got)
+		}
 		if !since(100*time.Millisecond) || since(2*time.Second) == isDated {
 			t.Errorf("%s: dated %v", line, got.logged)
 		}

@@ -20,6 +20,8 @@ type knownServer struct {
 	refuses, skips func() *regexp.Regexp
 	// closedLog is a log that the server does not keep open. It has the lines about clients too, so only refusals are read.
 	closedLog string
+	// blocksHangUp is true if the server blocks SIGHUP just while it works, so that its signal mask shows the end of a reload.
+	blocksHangUp bool
 	// startOnly captures the settings in the directory dir that a reload ignores without a word.
 	dir       string
 	startOnly func() *regexp.Regexp
@@ -28,7 +30,7 @@ type knownServer struct {
 //nolint:misspell // mosquitto is a package
 var knownServers = []knownServer{
 	{
-		name:    "nginx",
+		name: "nginx", blocksHangUp: true,
 		refuses: pattern.Of(`\[emerg\] .*((bind|listen|open|socket)\(\)|while previously|cannot|could not|not found|zone| in /)`),
 	},
 	{name: "named", refuses: pattern.Of(`reloading configuration failed`), skips: pattern.Of(`not loaded due to errors|address in use`)},

@@ -1,6 +1,7 @@
 package effect
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"regexp"
@@ -21,6 +22,7 @@ type watch struct {
 	wasRunning bool
 	logSizes   map[string]int64 // the size of each log file just before the start or reload
 	files      []Pending        // the files that a reload should open
+	language   language         // of the server's log; set by newLines
 	opens      *openDetector    // detects that the files are opened; nil if there are none, or inotify is unavailable
 }
 
@@ -60,7 +62,10 @@ func (m *Monitor) newLines(ctx context.Context, u *watch, logs map[string]string
 			}
 		}
 	}
-	return lines
+	if len(lines) > 0 {
+		u.language = languageOf(ctx, m.host, u.unit)
+	}
+	return u.language.toEnglish(ctx, m.host, u.unit, lines)
 }
 
 // newErrors returns the distinct errors among a unit's new lines, except those it also logged before the run. The second
@@ -86,7 +91,7 @@ func (m *Monitor) newErrors(ctx context.Context, u *watch, lines []logLine, logs
 		}
 	}
 	b = m.readBaseline(ctx, u)
-	return m.withoutOld(found, old, b, changed), b
+	return m.withoutOld(found, u.language.toEnglish(ctx, m.host, u.unit, old), b, changed), b
 }
 
 func (m *Monitor) journalBeforeRun(ctx context.Context, unit string, more ...string) ([]logLine, bool) {
@@ -142,9 +147,13 @@ func (m *Monitor) readErrors(ctx context.Context, u *watch) (rejection *rejectio
 	for _, line := range found {
 		quote := LoggedError{u.unit, m.redact(u.unit, line, keys)}
 		search, cure := m.blame(u, line, changed, unbuilt)
-		if search != "" && rejection == nil { // search the journal: a busy server may have logged the same error many lines ago
+		switch {
+		case search == "" || rejection != nil:
+		case b.server.isRefusal(line):
+			rejection = &rejectionError{u.verb, cure, quote}
+		default: // search the journal: a busy server may have logged the same error many lines ago
 			old, isComplete := m.journalBeforeRun(ctx, u.unit, "--grep="+search)
-			if len(m.withoutOld([]logLine{line}, old, b, changed)) == 0 {
+			if len(m.withoutOld([]logLine{line}, u.language.toEnglish(ctx, m.host, u.unit, old), b, changed)) == 0 {
 				continue
 			}
 			if isComplete && m.hasLogOfLastLoad(ctx, u) {
@@ -174,7 +183,7 @@ func (m *Monitor) redact(unit string, line logLine, about []scrolls.Key) string 
 		return "an error " + withheld
 	}
 	about = append(slices.Clip(about), scrolls.MakeKey("process", strings.TrimSuffix(unit, ".service")))
-	text := credential().ReplaceAllString(m.host.Secrets.RedactMessage(line.text, about...), "$1(hidden)")
+	text := credential().ReplaceAllString(m.host.Secrets.RedactMessage(cmp.Or(line.untranslated, line.text), about...), "$1(hidden)")
 	return host.ShortenLine(strings.TrimSpace(text))
 }
 
