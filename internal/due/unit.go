@@ -70,6 +70,8 @@ type Note struct {
 	// IsOld reports that a boot or a person may have decided since whether the unit runs. golem then starts the unit only if
 	// it has failed. The journal has no such note.
 	IsOld bool `json:"-"`
+	// IsRebound is true if golem has changed a file with the unit's BindsTo=, so that a daemon-reload may have stopped the unit.
+	IsRebound bool `json:"rebound,omitempty"`
 }
 
 // Unit returns the owner of a unit.
@@ -129,6 +131,7 @@ func (u *Unit) BeginAction(now *Note) error {
 		u.note.IsOld = false
 	case u.note != nil && u.isOwn && !u.note.IsOld:
 		u.note.Along, u.note.Followers = lists.Union(u.note.Along, now.Along), lists.Union(u.note.Followers, now.Followers)
+		u.note.IsRebound = u.note.IsRebound || now.IsRebound
 	default:
 		u.note = now
 	}

@@ -10,16 +10,22 @@ import (
 )
 
 // Flush implements port.Flusher. It runs daemon-reload, and fails if a file that golem wrote has broken a unit in use.
+// It starts the units that the daemon-reload has stopped.
 func (Reconciler) Flush(ctx context.Context, w *port.World) error {
 	if err := systemd.RereadFiles(ctx, w); err != nil {
 		return err
 	}
 	files := w.Host.UnitFiles
 	w.Host.UnitFiles = nil
-	if !w.Applying || !w.Host.Systemd() {
-		return nil
+	if w.Applying && w.Host.Systemd() {
+		if err := checkLoads(ctx, w, systemd.System, files, func(id string) bool { return w.Declares(Sort, id) != nil }); err != nil {
+			return err
+		}
 	}
-	return checkLoads(ctx, w, systemd.System, files, func(id string) bool { return w.Declares(Sort, id) != nil })
+	isDeclaredStopped := func(id string) bool { return declaredState(w, id) == "stopped" }
+	return systemd.StartUnbound(ctx, w, func(u *systemd.Unit) bool {
+		return isDeclaredStopped(u.ID) || slices.ContainsFunc(u.Pulls, isDeclaredStopped)
+	})
 }
 
 // checkLoads returns an error if systemd cannot load a unit that the files belong to. It checks only units that are

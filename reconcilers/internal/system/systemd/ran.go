@@ -68,25 +68,36 @@ func beginAction(ctx context.Context, w *port.World, verb, id string) (*action, 
 		return nil, err
 	}
 	a.pulledUp = slices.DeleteFunc(noted, func(other string) bool { return found[other].Running() })
-	now := &due.Note{Unit: u.ID}
 	for _, o := range dependents {
-		now.Along = append(now.Along, o.ID)
-		if slices.Contains(u.Parts, o.ID) {
-			now.Followers = append(now.Followers, o.ID)
-		}
 		if o.Suffix() == "service" {
 			a.along = append(a.along, o.ID)
 		}
 	}
+	return a, journalNote(ctx, w, a.owner, noteOf(u, dependents))
+}
+
+// noteOf returns the note of a unit with its running dependents, or nil if the unit is not running.
+func noteOf(u *Unit, dependents []*Unit) *due.Note {
 	if !u.Running() {
-		now = nil
+		return nil
 	}
-	err = a.owner.BeginAction(now)
+	note := &due.Note{Unit: u.ID}
+	for _, o := range dependents {
+		note.Along = append(note.Along, o.ID)
+		if slices.Contains(u.Parts, o.ID) {
+			note.Followers = append(note.Followers, o.ID)
+		}
+	}
+	return note
+}
+
+func journalNote(ctx context.Context, w *port.World, owner *due.Unit, note *due.Note) error {
+	err := owner.BeginAction(note)
 	if err != nil && unanswered.IsInUndo(ctx) { // a full disk must not keep a service from its old files
-		w.Host.Unanswered.AddNote("The undo could not journal that %s ran: %v.", u.ID, err)
-		return a, nil
+		w.Host.Unanswered.AddNote("The undo could not journal that %s ran: %v.", owner.Name, err)
+		return nil
 	}
-	return a, err
+	return err
 }
 
 // end counts the action. If it has succeeded, end starts the dependents that an earlier action took down. A dependent
@@ -152,7 +163,7 @@ func WentDown(ctx context.Context, w *port.World, note *due.Note) (down, left []
 			continue
 		}
 		// systemd stops a bound unit with an ordinary job, so its log cannot tell that apart from a person's stop.
-		isBound := slices.ContainsFunc(u.Pulls, func(other string) bool { return found[other] != nil && slices.Contains(found[other].Parts, id) })
+		isBound := note.IsRebound || slices.ContainsFunc(u.Pulls, func(other string) bool { return found[other] != nil && slices.Contains(found[other].Parts, id) })
 		needsLeft := slices.ContainsFunc(left, func(o *Unit) bool { return o.ID == note.Unit || slices.Contains(o.RequiredBy, id) })
 		cannotStart := needsLeft || !u.Startable()
 		if cannotStart || (!isBound && wasStopped(ctx, w.Host, id)) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
@@ -39,6 +40,11 @@ func (m *Manager) Reread(ctx context.Context, w *port.World, changed ...string) 
 	before, err := m.showActivity(ctx, w.Host, timers)
 	if err != nil {
 		return err
+	}
+	if m == System && boot.IsUp(w.Host) {
+		if err := noteBindings(ctx, w, changed); err != nil {
+			return err
+		}
 	}
 	if err := m.Change(ctx, w, "daemon-reload"); err != nil {
 		return fmt.Errorf("have %s read its units again: %w", m, err)
