@@ -14,6 +14,7 @@ func TestPackagesMeetOthersWork(t *testing.T) {
 	machine.Boot(t).Rules(
 		machine.Rule{Name: "APlanSaysThatAUserGoesWithItsPackage", Test: testAPlanSaysThatAUserGoesWithItsPackage},
 		machine.Rule{Name: "DataThatStaysIsReportedOnce", Test: testDataThatStaysIsReportedOnce},
+		machine.Rule{Name: "ASharedParentIsNoPackagesData", Test: testASharedParentIsNoPackagesData},
 		machine.Rule{Name: "AUserStaysWithDataThoughARemovalDeletesIt", Test: testAUserStaysWithDataThoughARemovalDeletesIt},
 		machine.Rule{Name: "GeneratedMountsGoWithTheirPackage", Test: testGeneratedMountsGoWithTheirPackage},
 		machine.Rule{Name: "APackageThatWasPurgedByHandLeavesNothing", Test: testAPackageThatWasPurgedByHandLeavesNothing},
@@ -36,6 +37,30 @@ func testAPlanSaysThatAUserGoesWithItsPackage(t *testing.T, m *machine.Machine) 
 		harness.SaysAll(t, m.Destroy().Stdout, "leaves adm; the package app created it, and it goes if that package is purged", "the user app goes")
 		m.Same("after destroy", found)
 	}
+}
+
+func testASharedParentIsNoPackagesData(t *testing.T, m *machine.Machine) {
+	part := func(name string) machine.Package {
+		conf := "/etc/suite/" + name + "/main.conf"
+		return machine.Package{Name: "suite-" + name, Conffiles: []string{conf}, Files: map[string]string{conf: "shipped\n"}}
+	}
+	greedy := part("a")
+	greedy.Postrm = "[ $1 != purge ] || rm -f /etc/suite/*.conf\n"
+	m.Repo(greedy, part("b"))
+	leaf := func(name, glyph string) string { return "scroll \"" + name + "\" {\n" + glyph + "}\n" }
+	m.Declare(leaf("a", aptBlock("suite-a", false)) + leaf("b", aptBlock("suite-b", false)) +
+		leaf("site", "line \"site\" {\n path = \"/etc/suite/site.conf\"\n line = \"by golem\"\n}\n"))
+	m.Apply()
+	m.Sh("echo by hand >>/etc/suite/site.conf")
+	said := m.Destroy().Stdout
+	if strings.Count(said, "removes its configuration too") != 2 || strings.Contains(said, "Data that stays") {
+		t.Errorf("want two purges, and no data:\n%s", said)
+	}
+	if known := m.Run("dpkg-query", "-W", "suite-*"); known.Code == 0 {
+		t.Errorf("dpkg still knows %s", known.Stdout)
+	}
+	m.Holds("/etc/suite/site.conf", "by hand\n")
+	m.Sh("rm /etc/suite/site.conf; rmdir /etc/suite")
 }
 
 func testAUserStaysWithDataThoughARemovalDeletesIt(t *testing.T, m *machine.Machine) {

@@ -159,7 +159,8 @@ func (pl *planner) programDirs() (top, links []string) {
 	slices.SortFunc(dirs, Compare)
 	for _, dir := range slices.Compact(dirs) {
 		isNested := len(top) > 0 && Within(dir, top[len(top)-1])
-		if isNested || IsUnit(dir) || pl.rules.skips(pl.own[dir]) {
+		isShared := pl.rules.SharedParents[dir] && !slices.Contains(pl.rules.Data, dir)
+		if isNested || isShared || IsUnit(dir) || pl.rules.skips(pl.own[dir]) {
 			continue
 		}
 		if n, err := pl.observe(dir); err != nil || n.Type == host.Dir { // the scan reports the error
@@ -204,7 +205,7 @@ func (pl *planner) scanDir(dir string, s *scan) error {
 			s.markIfData(at, pl.isRewritten(p))
 			e.explained = pl.now[at].SameContent(p.After)
 		default:
-			e.explained = pl.explains(at) || st.Ctim.Nano() < s.since
+			e.explained = pl.explains(at) || st.Ctim.Nano() < s.since || pl.isRestoredOriginal(at, s.since)
 			s.markIfData(at, e.is(unix.S_IFREG) && !e.explained && pl.isContent(at, fileNode(e.mode, e.size)))
 			if p == nil && (!s.written || pl.rules.Mode == Evict) {
 				s.extras = append(s.extras, e)

@@ -2,6 +2,7 @@ package changeset
 
 import (
 	"slices"
+	"sync"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/claims"
@@ -50,8 +51,29 @@ func (pl *planner) hasOthersContent(at string, rec *state.Record) bool {
 	if pl.own[at] != nil || pl.rules.Since == 0 {
 		return false
 	}
+	if left, isReleased := pl.released(at); isReleased {
+		return left.Size > 0
+	}
 	found, err := port.FoundAt(at, rec)
 	return err == nil && found.Type == host.File && found.Mtime >= pl.rules.Since
+}
+
+// released returns the file that stays at a path whose last glyph the plan has already undone. The run will find no record of
+// that path, so the plan must judge the file as anybody's.
+func (pl *planner) released(at string) (left host.Node, isReleased bool) {
+	left, isPlanned := pl.w.Planned(at)
+	return left, isPlanned && left.Type == host.File && pl.w.HasPathRecord(at) && !pl.w.WillManage(at)
+}
+
+// isRestoredOriginal reports whether this run restores a file from before the given time. The restored file has a new ctime, so
+// the run takes the answer from its plan.
+func (pl *planner) isRestoredOriginal(at string, since int64) bool {
+	times := host.Remember(&pl.h.Cache, "times of restored originals", func() *sync.Map { return new(sync.Map) })
+	if left, isReleased := pl.released(at); isReleased && left.Mtime != 0 {
+		times.Store(at, left.Mtime)
+	}
+	mtime, isRestored := times.Load(at)
+	return isRestored && mtime.(int64) < since
 }
 
 // isLeavingDir reports whether golem created dir and no longer needs it. Such a directory is normally deleted at the

@@ -22,6 +22,8 @@ type Rules struct {
 	Mode Mode
 	// Dirs lists directories of the program that the recorded changes lack, like those that only its packages ship.
 	Dirs []string
+	// SharedParents has the directories that only hold the directories of several programs. They are not searched for data.
+	SharedParents map[string]bool
 	// Data lists the paths in which an earlier scan found user data. They are treated as user data again, unless they are
 	// now empty.
 	Data []string

@@ -25,6 +25,8 @@ type promise struct {
 	stale map[string][]string
 	// backups holds the backups that the plan announced for purges, by path.
 	backups map[string]plannedBackup
+	// parents holds the directories that packages share, and that are no package's data (parents.go).
+	parents map[string]bool
 }
 
 // A plannedBackup holds the reason for a file's backup, and the package whose purge deletes the file.
@@ -32,14 +34,14 @@ type plannedBackup struct{ reason, resource string }
 
 func promiseOf(h *host.Host) *promise {
 	return host.Remember(&h.Cache, "data of packages", func() *promise {
-		return &promise{map[string]bool{}, map[string]bool{}, map[string][]string{}, map[string]plannedBackup{}}
+		return &promise{map[string]bool{}, map[string]bool{}, map[string][]string{}, map[string]plannedBackup{}, map[string]bool{}}
 	})
 }
 
 // reported remembers the messages about earlier transactions, so that the plan prints each once.
 type reported struct {
-	// removals holds the packages whose removal the plan already describes.
-	removals map[string]bool
+	// removals holds the packages whose removal the plan already describes, and purged those of them that it purges.
+	removals, purged map[string]bool
 	// vanishing holds the directories that are removed when script changes are undone.
 	vanishing map[string]bool
 	// unwatched is set once the plan has warned that scripts cannot be recorded.
@@ -47,7 +49,9 @@ type reported struct {
 }
 
 func reportedIn(w *port.World) *reported {
-	return port.Remember(w, "told of scripts", func() *reported { return &reported{removals: map[string]bool{}, vanishing: map[string]bool{}} })
+	return port.Remember(w, "told of scripts", func() *reported {
+		return &reported{removals: map[string]bool{}, purged: map[string]bool{}, vanishing: map[string]bool{}}
+	})
 }
 
 // A forecaster predicts, for the plan, which data, files and accounts an apt transaction keeps, deletes or restores.
@@ -99,7 +103,8 @@ func (f *forecaster) workOut(v view) (err error) {
 	}
 	maps.DeleteFunc(later, func(resource string, _ purge.Mode) bool { return f.reported.removals[resource] })
 	maps.Copy(f.going, later)
-	if f.verdict, err = f.judge(f.going); err != nil {
+	f.promiseSharedParents(f.going)
+	if f.verdict, err = f.judge(f.going, f.reported); err != nil {
 		return err
 	}
 	for resource := range f.going {
@@ -174,7 +179,7 @@ func (f *forecaster) reportUndo() error {
 	group := map[string]bool{}
 	for resource, mode := range f.going {
 		if f.verdict.purges(resource, mode) && !f.reported.removals[resource] {
-			group[resource] = true
+			group[resource], f.reported.purged[resource] = true, true
 		}
 		f.reported.removals[resource] = true
 	}

@@ -116,7 +116,7 @@ func (s *survey) inMade(at string) bool { return s.made[at] || isUnder(at, s.mad
 
 // rules returns the rules for undoing the changes of the packages in group. began is the time of their first change.
 func (s *survey) rules(group map[string]bool, began int64) changeset.Rules {
-	r := changeset.Rules{Mode: changeset.Remove, Since: began, KeepsNewer: true}
+	r := changeset.Rules{Mode: changeset.Remove, Since: began, KeepsNewer: true, SharedParents: promiseOf(s.w.Host).parents}
 	for resource := range group {
 		for _, at := range s.shipped.Paths[resource] {
 			isTheirs := !host.Protected[at] && !s.shipped.ByOthers(at, group)

@@ -119,7 +119,7 @@ func (t *transaction) judgeAgain(s *survey) (err error) {
 		return nil
 	}
 	t.judged = s
-	if t.verdict, err = s.judge(t.tx.Modes); err != nil {
+	if t.verdict, err = s.judge(t.tx.Modes, &reported{}); err != nil {
 		return err
 	}
 	var late []changeset.Data
@@ -192,7 +192,10 @@ func (t *transaction) prepareReversal(s *survey) error {
 		u.births = append(u.births, l.Births...)
 	}
 	r := s.newReversal(t.watcher, u, nil)
-	r.protected = dataPaths(t.verdict.stays)
+	if r.protected, err = s.besidePackages(); err != nil {
+		return err
+	}
+	r.protected = append(r.protected, dataPaths(t.verdict.stays)...)
 	r.rules, err = s.withCommands(r.rules, gone, set)
 	r.rules.Dirs = append(r.rules.Dirs, dataPaths(t.verdict.evicts)...)
 	t.reversal = r

@@ -31,8 +31,9 @@ type verdict struct {
 }
 
 // judge searches for the user data of the packages to remove, like a database, and decides by their purge modes whether
-// it stays in place. A package's data includes the data of the dependencies that it pulled in.
-func (s *survey) judge(going map[string]purge.Mode) (*verdict, error) {
+// it stays in place. A package's data includes the data of the dependencies that it pulled in. In a plan, earlier has the removals
+// that the run will have finished by then, so that the plan judges the host that the run will find.
+func (s *survey) judge(going map[string]purge.Mode, earlier *reported) (*verdict, error) {
 	v := &verdict{held: map[string][]changeset.Data{}, waits: map[string][]changeset.Data{}, owners: map[string][]string{}}
 	group, needs := map[string]bool{}, map[string]map[string]bool{}
 	for resource := range going {
@@ -41,7 +42,7 @@ func (s *survey) judge(going map[string]purge.Mode) (*verdict, error) {
 	}
 	find, concerned := s.finderFor(group), slices.Sorted(maps.Keys(group))
 	for resource, h := range s.histories {
-		if h.Origin && h.Removed {
+		if h.Origin && (h.Removed || earlier.removals[resource]) {
 			group[resource] = true
 		}
 	}
@@ -62,7 +63,7 @@ func (s *survey) judge(going map[string]purge.Mode) (*verdict, error) {
 	for _, d := range v.found {
 		owners := append(s.ownersOf(d.Path, group), serviceOwners[d.Path]...)
 		v.owners[d.Path] = slices.Clone(owners)
-		evicts, err := s.mayEvict(d, owners, going, found.Elsewhere)
+		evicts, err := s.mayEvict(d, owners, going, earlier, found.Elsewhere)
 		if err != nil {
 			return nil, err
 		}
@@ -71,7 +72,7 @@ func (s *survey) judge(going map[string]purge.Mode) (*verdict, error) {
 			v.freed = append(v.freed, slices.DeleteFunc(owners, s.isKnownToDpkg)...)
 			continue
 		}
-		shared := slices.ContainsFunc(owners, func(o string) bool { return !going[o].TakesData() && s.isInstalled(o) })
+		shared := slices.ContainsFunc(owners, func(o string) bool { return !going[o].TakesData() && s.isInstalled(o) && !earlier.removals[o] })
 		v.keep(d, going, needs, shared)
 	}
 	for _, d := range found.Elsewhere {
@@ -193,14 +194,14 @@ func (s *survey) ownersOf(at string, group map[string]bool) []string {
 
 // mayEvict reports whether data may be moved to the backups. All its owners must have purge = true or be purged already,
 // and it must contain nothing unreadable or older than the packages.
-func (s *survey) mayEvict(d changeset.Data, owners []string, going map[string]purge.Mode, elsewhere []changeset.Data) (bool, error) {
+func (s *survey) mayEvict(d changeset.Data, owners []string, going map[string]purge.Mode, earlier *reported, elsewhere []changeset.Data) (bool, error) {
 	if d.IsElsewhere() || !isReadable(d, elsewhere) {
 		return false, nil
 	}
 	purged, asked := map[string]bool{}, false
 	for _, o := range owners {
 		h := s.histories[o]
-		isGone := h.Removed && h.Purge.Purges() && !s.isKnownToDpkg(o)
+		isGone := earlier.purged[o] || (h.Removed && h.Purge.Purges() && !s.isKnownToDpkg(o))
 		if !going[o].TakesData() && !isGone {
 			return false, nil
 		}
