@@ -36,13 +36,31 @@ func testAnEditedConfigurationGoesWholeWithItsPackage(t *testing.T, m *machine.M
 }
 
 func testAServiceThatKeepsItsOldProgramIsNamed(t *testing.T, m *machine.Machine) {
-	m.Unit("prog.service", "[Service]\nType=exec\nExecStart=/opt/prog infinity\n")
+	m.Unit("prog.service", "[Unit]\nStartLimitIntervalSec=0\n[Service]\nType=exec\nExecStart=/opt/prog infinity\n")
 	m.Sh("cp /bin/sleep /opt/prog; systemctl start prog")
 	const upgrade = "cp /opt/prog /opt/new; echo >>/opt/new; mv /opt/new /opt/prog"
-	harness.Says(t, m.Try("v", upgrade).Stdout, "! prog.service keeps running the old /opt/prog")
+	const stale = "Not in effect"
+	harness.SaysAll(t, m.Try("v", upgrade).Stdout, "! prog.service keeps running the old /opt/prog", stale, "systemctl restart prog.service")
+	m.Must("systemctl", "restart", "prog")
+	harness.SaysAll(t, m.Untry("v"), stale, "prog.service still runs the old /opt/prog")
+	saysNone(t, m.Try("v", upgrade+"; systemctl stop prog").Stdout, "keeps running", stale)
 	m.Untry("v")
-	saysNone(t, m.Try("v", upgrade+"; systemctl stop prog").Stdout, "keeps running")
+	m.Must("systemctl", "start", "prog")
+	saysNone(t, m.Try("v", upgrade+"; systemctl restart prog", "--live").Stdout, stale)
+	saysNone(t, m.Untry("v"), stale)
+	harness.Says(t, m.Try("v", upgrade, "--live").Stdout, "prog.service still runs the old /opt/prog")
 	m.Untry("v")
+
+	// A script that a file replaces stays in golem status, until a trigger restarts its service.
+	m.Unit("loop.service", "[Service]\nType=exec\nExecStart=/opt/loop\n")
+	m.Sh(`printf '#!/bin/sh\nwhile :; do sleep 100; done\n' >/opt/loop; chmod +x /opt/loop; systemctl start loop`)
+	const script = machine.NoWatch + `file "/opt/loop" { content = "#!/bin/sh\nwhile :; do sleep 200; done\n" }` + "\n"
+	m.Declare(script)
+	harness.SaysAll(t, m.Apply().Stdout, "loop.service still runs the old /opt/loop", `restart_on = ["/opt/loop"]`)
+	harness.Says(t, m.Golem(0, "status").Stdout, "loop.service still runs the old /opt/loop")
+	m.Declare(script + `service "loop" { restart_on = ["/opt/loop"] }`)
+	saysNone(t, m.Apply().Stdout+m.Golem(0, "status").Stdout, "still runs")
+	m.Must("systemctl", "stop", "loop")
 }
 
 func testDataThatAServiceWritesAsItStopsIsReported(t *testing.T, m *machine.Machine) {

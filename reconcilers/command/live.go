@@ -150,6 +150,7 @@ func addLiveToRecord(w *port.World, store port.Store, m change, out *capture.Out
 		return err
 	}
 	t.Warnings = append(t.Warnings, rpmWarnings(w.Host, m.Glyph, out)...)
+	t.Touches = append(t.Touches, changeset.Names(capture.Set(out.Paths))...)
 	if t.Planned != nil { // the final report is built from the plan's entries, so add the systemctl calls there
 		t.Planned.Units = askedEffects(m.Glyph, out.Actions)
 	}

@@ -7,7 +7,7 @@
 // certificates.go finds the servers that name a certificate, and objections.go reads what a server says about a reload.
 // refusals.go has the table of known servers, lockout.go finds the services that lose access to a path, tables.go finds
 // Postfix's unbuilt tables, and zones.go the zones that BIND has not loaded. loading.go waits for the end of a reload, and
-// language.go turns a log into English.
+// language.go turns a log into English. programs.go finds the services that run a replaced program.
 //
 // All of this is evidence, not proof. A source that cannot be read (no journald, no inotify, no root) yields no
 // finding and no error, but the report names an unread log. The package never changes the host. The tests with real servers are in e2e/effect.
@@ -109,6 +109,9 @@ func describe(files []Pending, format string) Finding {
 	unit, action, subject := files[0].Unit, neededAction(files), andMore(host.Quoted(files[0].Path), len(files))
 	if slices.ContainsFunc(files, func(p Pending) bool { return p.ReloadSkipped }) {
 		format = "The reload of %[1]s did not open %[2]s: the service needs a restart, or does not use that file."
+	}
+	if files[0].IsProgram {
+		format = "%[1]s still runs the old %[2]s."
 	}
 	command := []string{action, unit}
 	if needsReboot(files) {

@@ -42,6 +42,7 @@ type Monitor struct {
 	skipped        []Pending            // the files that a reload did not open, refused, or for which it asked for a restart
 	staleAfterUndo []Finding            // warnings about rolled-back files that the service's reload did not reread
 	unitFiles      []change
+	programs       []replacedProgram
 	accessChanges  []change // the files whose mode or owner changed, and not their content
 	writes         []change // each new content of any file, also by an undo; only with hasBind
 	ports          portTracker
@@ -107,6 +108,7 @@ func (m *Monitor) AddTurn(t *port.Turn) {
 	}
 	m.addChanges(t, at)
 	m.addWrite(t, at)
+	m.addReplacedPrograms(t, at)
 	if isSettingsTurn(t) && t.Replacement.From.Type == host.File && t.Replacement.From.SameContent(t.Replacement.To) {
 		m.accessChanges = append(m.accessChanges, change{path: file, key: changedKey(t), step: t.Step, at: at})
 	}
@@ -256,6 +258,7 @@ func (m *Monitor) Undo(ctx context.Context, steps []*state.Step, failure error) 
 	}
 	m.changes, m.unitFiles = slices.DeleteFunc(m.changes, byUndoneStep), slices.DeleteFunc(m.unitFiles, byUndoneStep)
 	m.omissions = slices.DeleteFunc(m.omissions, func(o omission) bool { return isUndone[o.step] })
+	m.programs = slices.DeleteFunc(m.programs, func(p replacedProgram) bool { return isUndone[p.step] })
 	m.accessChanges = slices.DeleteFunc(m.accessChanges, byUndoneStep)
 	m.permissions = slices.DeleteFunc(m.permissions, func(c permissionChange) bool { return isUndone[c.step] })
 	m.written = slices.DeleteFunc(m.written, func(file written) bool { return isUndone[file.step] })
@@ -301,7 +304,7 @@ func (m *Monitor) Result(ctx context.Context, isRolledBack bool) (r Result) {
 	var own, stored []Pending
 	zones := m.unloadedZones(ctx)
 	unloaded := slices.DeleteFunc(slices.Clone(m.earlier), func(p Pending) bool { return p.Zone == "" || slices.ContainsFunc(zones, p.isSameFile) })
-	for _, p := range slices.Concat(m.untouchedEarlier(), m.pendingFiles(m.earlier)) {
+	for _, p := range m.withPrograms(slices.Concat(m.untouchedEarlier(), m.pendingFiles(m.earlier))) {
 		if i := slices.IndexFunc(m.skipped, p.isSameFile); i >= 0 {
 			s := m.skipped[i]
 			p.Needs, p.At, p.ReloadSkipped = s.Needs, max(p.At, s.At), s.ReloadSkipped

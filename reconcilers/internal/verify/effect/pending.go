@@ -40,6 +40,8 @@ type Pending struct {
 	Obstacle string `json:"obstacle,omitempty"`
 	// Zone names the zone of BIND that has the file, if BIND has declined that one zone.
 	Zone string `json:"zone,omitempty"`
+	// IsProgram reports that the file is the executable or the script that the service runs.
+	IsProgram bool `json:"program,omitempty"`
 	// Fired reports that a trigger has fired for the file, so that no later run fires the trigger again.
 	Fired bool `json:"fired,omitempty"`
 	// RemovedFrom names the scroll that had a restart_on for the change, if the same run removed that service glyph.
