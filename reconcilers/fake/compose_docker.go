@@ -18,6 +18,8 @@ type Compose struct {
 	// Runs, if set, is the program of every container. It gets the image's name and the content of the read-only mounts, and
 	// returns false to exit at once.
 	Runs func(image, mounted string) bool
+	// Quits, if set, names an image whose containers exit with 0 at once.
+	Quits string
 
 	tags       map[string]string // image ids by name
 	networks   map[string]string // projects by network name
@@ -80,6 +82,12 @@ func (c *Compose) Reboot() {
 			c.start(k)
 		}
 	}
+}
+
+// Quit lets the program of a running container exit with 0.
+func (c *Compose) Quit(name string) {
+	k := c.container(name)
+	k.State.Status, k.State.Running = "exited", false
 }
 
 // Print returns a fingerprint of the images, networks and containers, without ids of containers and start times.
@@ -207,7 +215,7 @@ func (c *Compose) start(k *serviceContainer) {
 	}
 	if k.fails || (c.Runs != nil && !c.Runs(k.Config.Image, k.loaded)) {
 		k.State.Status, k.State.Running, k.State.ExitCode = "exited", false, 1
-	} else if k.isJob {
+	} else if k.isJob || k.Config.Image == c.Quits {
 		k.State.Status, k.State.Running = "exited", false
 	}
 }

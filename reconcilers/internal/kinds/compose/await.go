@@ -36,6 +36,7 @@ type waiter struct {
 	earlierImages map[string]string
 	// mayRefuse lists the services that are back on an earlier image, after a newer one has run.
 	mayRefuse []string
+	notJobs   map[string]notJob // by service
 
 	start, clock time.Time
 	now          project              // the containers at the last look
@@ -46,8 +47,8 @@ type waiter struct {
 // A finding says why a service has not met its condition. The zero finding means that it has.
 type finding struct {
 	// fault is set if the service has failed. culprit is then the container that shows the fault, if there is one.
-	fault   string
-	culprit container
+	fault, hint string
+	culprit     container
 	// Otherwise, goal completes "waiting for web to", and until is the end of that wait.
 	goal  string
 	until time.Time
@@ -64,11 +65,7 @@ func (w *waiter) run(ctx context.Context) (err error) {
 		}
 		findings := w.examineAll()
 		if name := w.firstFailure(findings); name != "" {
-			failure := &serviceError{service: name, fault: findings[name].fault}
-			if culprit := findings[name].culprit; culprit.ID != "" {
-				failure.found = w.diagnose(ctx, culprit)
-			}
-			return failure
+			return w.explain(ctx, name, findings[name])
 		}
 		if len(findings) == 0 {
 			return nil
@@ -81,6 +78,18 @@ func (w *waiter) run(ctx context.Context) (err error) {
 			return err
 		}
 	}
+}
+
+// explain returns the error for a service that has failed, with its container's output.
+func (w *waiter) explain(ctx context.Context, name string, f finding) error {
+	failure := &serviceError{service: name, fault: f.fault}
+	if f.culprit.ID != "" {
+		failure.found = w.diagnose(ctx, f.culprit)
+	}
+	if f.hint != "" {
+		return port.WrapWithHint(failure, f.hint)
+	}
+	return failure
 }
 
 // tick advances the clock by at least one interval, also on a host whose waits take no real time.
@@ -126,6 +135,8 @@ func (w *waiter) examine(name string, c container) finding {
 		return finding{fault: fault, culprit: c}
 	}
 	switch fault := c.fault(verdict); {
+	case c.Status == statusDone && w.notJobs[name] != notJob{}:
+		return w.notJobs[name].finding(name, c)
 	case c.Status == statusDone:
 		return finding{}
 	case hasRestarted:

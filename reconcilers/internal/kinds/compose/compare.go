@@ -45,7 +45,7 @@ func (c *comparison) compareServices(matched []string) {
 			c.act(name, v, "an earlier run failed before it got to this service").isDrift = true
 		}
 		switch {
-		case now.has(statusDown):
+		case c.To.Services[name].with(now.Containers).has(statusDown):
 			c.act(name, verbStart, "it is stopped").isDrift = wasManaged
 		case len(now.Containers) < c.To.Services[name].Replicas && c.Actions[name] == nil:
 			c.act(name, verbStart, "a replica is gone").isDrift = wasManaged

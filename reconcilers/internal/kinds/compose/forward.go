@@ -132,7 +132,7 @@ func (r *Redo) saveNewVersion(ctx context.Context, store port.Store) error {
 	}
 	r.note = redoNote{Paths: map[string]host.Node{}, Containers: map[string][]container{}, WasWorking: true}
 	for _, name := range r.done.services(verbStart, verbRestart, verbRecreate) {
-		s := now.Services[name]
+		s := r.done.To.Services[name].with(now.Services[name].Containers)
 		isFailing := !s.exists() || s.has(statusDown) || slices.ContainsFunc(s.Containers, func(c container) bool { return c.IsFailing })
 		r.note.WasWorking = r.note.WasWorking && !isFailing
 		if !slices.Equal(s.ids(), r.done.From.Services[name].ids()) {

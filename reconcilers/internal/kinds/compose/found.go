@@ -47,8 +47,7 @@ func (p *project) learnFrom(earlier project) {
 
 // define sets the definition of the named service, and keeps its list of containers.
 func (p *project) define(name string, defined service) {
-	defined.Containers = p.Services[name].Containers
-	p.Services[name] = defined
+	p.Services[name] = defined.with(p.Services[name].Containers)
 }
 
 // unknownServices lists the services whose definition golem does not know, because somebody else created their containers.

@@ -15,7 +15,7 @@ import (
 
 var _ port.HealthChecker = Reconciler{}
 
-// CheckHealth implements port.HealthChecker. Each service must run and stay up, or have finished with the exit code 0.
+// CheckHealth implements port.HealthChecker. Each service must run and stay up, or be a job that has exited with 0.
 func (Reconciler) CheckHealth(ctx context.Context, w *port.World, _ *scrolls.Glyph, name string) error {
 	c := client{w, name}
 	_, left, err := readRecord(w.Record(Sort, name))
@@ -34,7 +34,7 @@ func (Reconciler) CheckHealth(ctx context.Context, w *port.World, _ *scrolls.Gly
 		if c.isPrunedJob(ctx, name, left, now) {
 			continue
 		}
-		problem, lines, err := c.findFault(ctx, now.Services[name], left.Services[name].Replicas, now.lastLaunch())
+		problem, lines, err := c.findFault(ctx, left.Services[name].with(now.Services[name].Containers), now.lastLaunch())
 		if err != nil {
 			return err
 		}
@@ -58,11 +58,11 @@ func (p project) lastLaunch() time.Time {
 }
 
 // findFault returns an observed service's problem with its last lines, or "" if the service works.
-func (c client) findFault(ctx context.Context, s service, replicas int, launch time.Time) (problem string, lines []string, _ error) {
+func (c client) findFault(ctx context.Context, s service, launch time.Time) (problem string, lines []string, _ error) {
 	for _, k := range s.Containers {
 		verdict, err := faults.Watch(ctx, c.w.Host, k.details.facts(), launch, func() (faults.Container, error) {
 			now, err := c.observe(ctx)
-			all := now.containers()
+			all := s.with(now.containers()).Containers
 			if at := slices.IndexFunc(all, func(other container) bool { return other.ID == k.ID }); at >= 0 {
 				k = all[at]
 			}
@@ -80,12 +80,12 @@ func (c client) findFault(ctx context.Context, s service, replicas int, launch t
 		return problem, lines, nil
 	}
 	switch {
-	case len(s.Containers) >= replicas:
+	case len(s.Containers) >= s.Replicas:
 		return "", nil, nil
 	case !s.exists():
 		return "no container", nil, nil
 	}
-	return fmt.Sprintf("only %d of %d containers", len(s.Containers), replicas), nil, nil
+	return fmt.Sprintf("only %d of %d containers", len(s.Containers), s.Replicas), nil, nil
 }
 
 // fault describes a verdict on the container as its fault, like "is unhealthy" or "exited with code 1". It returns "" if the

@@ -32,7 +32,7 @@ var Kind = port.Kind{
 			"Declare docker and compose above it, or install them yourself.\n\n" +
 			"The plan names each service that starts, is recreated, restarts or is removed, and no other service is touched. " +
 			"A service changes with its configuration, its build context, or a mounted file that the run changes. " +
-			"A service that exits with an error or becomes unhealthy fails the leaf. " +
+			"A service fails the leaf if it becomes unhealthy, or exits and is no finished job. " +
 			"A rollback brings back the earlier images, without a registry. No undo deletes a volume, and only `golem rollback --data` rolls one back. " +
 			"When you remove the glyph from the scroll, golem removes the containers, the networks and its own files. " +
 			"Volumes, images and the files that containers wrote stay. A project that ran before golem keeps running, with its files.",

@@ -95,6 +95,7 @@ func (m *model) service(w *port.World, name string) service {
 	for _, other := range m.Services {
 		s.IsJob = s.IsJob || port.Str(port.Object(port.Object(other, "depends_on"), name), "condition") == conditionCompleted
 	}
+	s.IsServer = !s.IsJob && definesServer(d)
 	build := port.Object(d, "build")
 	s.Context = port.Str(build, "context")
 	if path.IsAbs(s.Context) { // a build context may also be a URL

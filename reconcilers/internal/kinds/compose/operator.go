@@ -151,7 +151,7 @@ func (o *operator) await(ctx context.Context, conditions map[string]string) erro
 	}
 	w := waiter{
 		client: o.client, defined: o.To.Services, conditions: conditions,
-		timeout: cmp.Or(o.patience, o.w.Timeout), earlierImages: map[string]string{}, mayRefuse: o.mayRefuse,
+		timeout: cmp.Or(o.patience, o.w.Timeout), earlierImages: map[string]string{}, mayRefuse: o.mayRefuse, notJobs: o.notJobs(),
 	}
 	for name, a := range o.Actions {
 		mayHaveData := a.Replaced.ID != "" || a.replacesPrunedImage() || o.Restores

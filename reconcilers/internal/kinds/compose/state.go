@@ -64,7 +64,9 @@ type service struct {
 	Replicas   int                   `json:"replicas,omitempty"`
 	HookImages []string              `json:"hook_images,omitempty"` // the images of its pre_start steps
 	// IsJob is true if another service waits until this one has completed.
-	IsJob      bool        `json:"job,omitempty"`
+	IsJob bool `json:"job,omitempty"`
+	// IsServer is true if the service is no job, and has ports or a health check. The records of golem 1.6 and earlier lack it.
+	IsServer   bool        `json:"server,omitempty"`
 	Containers []container `json:"containers,omitempty"`
 
 	// otherVersion is set if the definition is unknown, and another version of compose created the containers.
@@ -209,8 +211,7 @@ func (p project) imageIDs() (ids []string) {
 func (p project) withContainers(now project) project {
 	p.Services = maps.Clone(p.Services)
 	for name, s := range p.Services {
-		s.Containers = now.Services[name].Containers
-		p.Services[name] = s
+		p.Services[name] = s.with(now.Services[name].Containers)
 	}
 	return p
 }
