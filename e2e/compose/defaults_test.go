@@ -31,6 +31,7 @@ func TestAProjectKeepsServingAtTheDefaults(t *testing.T) {
 	nginx := fmt.Sprintf(nginxService, loaders)
 	h.Rules(
 		machine.Rule{Name: "AServerThatExitsWithZeroIsUndone", Test: func(t *testing.T, m *machine.Machine) { quittingServerIsUndone(t, dockerHost{m}, nginx) }},
+		machine.Rule{Name: "AProxyFollowsANewAddress", Test: func(t *testing.T, m *machine.Machine) { proxyFollows(t, dockerHost{m}, nginx) }},
 	)
 }
 
@@ -51,4 +52,54 @@ func quittingServerIsUndone(t *testing.T, h dockerHost, nginx string) {
 	harness.Says(t, h.Golem(3, "check").Stdout, "web: stopped")
 	h.applies("start web")
 	h.answers(8080, "served")
+}
+
+// The job init holds the lowest address while app starts, and leaves it free for app's next container.
+const proxiedProject = `services:
+  init: { image: APP, command: [sh, -c, "until test -e /gate/open; do sleep 0.2; done"], volumes: ["/srv/gate:/gate:ro"] }
+  app: { image: "%s/app:%s", depends_on: [init] }
+  proxy:
+    depends_on: [app]
+%s`
+
+func proxyFollows(t *testing.T, h dockerHost, nginx string) {
+	declare := func(version string) {
+		h.PushImage(machine.Registry+"/app:"+version, version)
+		h.writeProject(fmt.Sprintf(proxiedProject, machine.Registry, version, nginx))
+		h.Declare(shop())
+	}
+	address := func() string {
+		return h.Must("docker", "inspect", "--format={{.NetworkSettings.Networks.shop_default.IPAddress}}", h.containers()["app"].ID)
+	}
+	h.writeNginxConfig(inForeground, "proxy_pass http://app; proxy_connect_timeout 1s;")
+	declare("first")
+	h.Apply()
+	h.answers(8080, "first")
+	h.Sh("touch /srv/gate/open; docker wait " + h.containers()["init"].ID)
+
+	old := address()
+	declare("second")
+	said := h.Apply().Stdout
+	if address() == old {
+		t.Fatalf("app has kept the address %s, so the story shows nothing", old)
+	}
+	harness.Says(t, h.Must("busybox", "wget", "-qO-", "http://127.0.0.1:8080"), "second")
+	harness.Says(t, said, "restart proxy: only if app gets another address")
+	h.Settled()
+
+	declare("third")
+	h.applies("recreate app") // the address stays
+	h.answers(8080, "third")
+
+	// app restarts while another container holds its address. That address is free again when the undo starts app.
+	declare("broken")
+	h.Sh("docker stop " + h.containers()["app"].ID + "; docker run --detach --name squatter --network shop_default " + machine.StandIn)
+	h.Sh("docker start " + h.containers()["app"].ID + "; docker restart " + h.containers()["proxy"].ID + "; docker rm --force squatter")
+	h.answers(8080, "third")
+	old = address()
+	harness.Says(t, oneLine(h.ApplyFails(3)), "its changes were undone")
+	if address() == old {
+		t.Fatalf("the undo has given app the address %s again, so the story shows nothing", old)
+	}
+	h.answers(8080, "third")
 }

@@ -42,11 +42,15 @@ type serviceContainer struct {
 	}
 	HostConfig struct{ RestartPolicy struct{ Name string } }
 	Mounts     []bindMount
+	// NetworkSettings has the container's address while it runs.
+	NetworkSettings struct{ Networks map[string]endpoint }
 
 	fails  bool
 	isJob  bool
 	loaded string // the content of the read-only mounts at the last start
 }
+
+type endpoint struct{ IPAddress string }
 
 type bindMount struct {
 	Type, Source, Destination string
@@ -76,7 +80,7 @@ func (c *Compose) Run(stdin []byte, argv ...string) (a Answer, ok bool) {
 func (c *Compose) Reboot() {
 	for _, k := range c.containers {
 		if k.State.Running {
-			k.State.Status, k.State.Running, k.State.ExitCode = "exited", false, 137
+			k.exit(137)
 		}
 		if k.HostConfig.RestartPolicy.Name == "always" && k.State.StartedAt != "" {
 			c.start(k)
@@ -85,9 +89,26 @@ func (c *Compose) Reboot() {
 }
 
 // Quit lets the program of a running container exit with 0.
-func (c *Compose) Quit(name string) {
-	k := c.container(name)
-	k.State.Status, k.State.Running = "exited", false
+func (c *Compose) Quit(name string) { c.container(name).exit(0) }
+
+// Address returns the IP address of a container, or "" if it does not run.
+func (c *Compose) Address(name string) string { return c.container(name).address() }
+
+func (k *serviceContainer) address() string { return k.NetworkSettings.Networks["default"].IPAddress }
+
+func (k *serviceContainer) exit(code int) {
+	k.State.Status, k.State.Running, k.State.ExitCode, k.NetworkSettings.Networks = "exited", false, code, nil
+}
+
+// connect gives a container the lowest free address, as docker does.
+func (c *Compose) connect(k *serviceContainer) {
+	k.NetworkSettings.Networks = nil
+	for n := 2; k.address() == ""; n++ {
+		address := fmt.Sprint("172.18.0.", n)
+		if !slices.ContainsFunc(c.containers, func(other *serviceContainer) bool { return other.address() == address }) {
+			k.NetworkSettings.Networks = map[string]endpoint{"default": {address}}
+		}
+	}
 }
 
 // Print returns a fingerprint of the images, networks and containers, without ids of containers and start times.
@@ -115,7 +136,7 @@ func (c *Compose) docker(flags map[string][]string, words []string) (a Answer) {
 	case "start", "restart":
 		return c.eachContainer(words[1:], c.start)
 	case "stop":
-		return c.eachContainer(words[1:], func(k *serviceContainer) { k.State.Status, k.State.Running, k.State.ExitCode = "exited", false, 137 })
+		return c.eachContainer(words[1:], func(k *serviceContainer) { k.exit(137) })
 	case "update":
 		return c.eachContainer(words[1:], func(k *serviceContainer) { k.HostConfig.RestartPolicy.Name = flags["restart"][0] })
 	case "rm":
@@ -206,6 +227,7 @@ func (c *Compose) eachContainer(names []string, do func(*serviceContainer)) (a A
 
 func (c *Compose) start(k *serviceContainer) {
 	c.clock++
+	c.connect(k)
 	k.State.Status, k.State.Running, k.State.ExitCode = "running", true, 0
 	k.State.StartedAt, k.loaded = fmt.Sprintf("2026-01-01T00:00:00.%09dZ", c.clock), ""
 	for _, m := range k.Mounts {
@@ -214,9 +236,9 @@ func (c *Compose) start(k *serviceContainer) {
 		}
 	}
 	if k.fails || (c.Runs != nil && !c.Runs(k.Config.Image, k.loaded)) {
-		k.State.Status, k.State.Running, k.State.ExitCode = "exited", false, 1
+		k.exit(1)
 	} else if k.isJob || k.Config.Image == c.Quits {
-		k.State.Status, k.State.Running = "exited", false
+		k.exit(0)
 	}
 }
 

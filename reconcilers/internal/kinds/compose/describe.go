@@ -159,7 +159,11 @@ func (t *turn) serviceCount() string {
 	case len(t.Actions) == all:
 		return port.Counted(all, "service")
 	}
-	return fmt.Sprintf("%d of %d services", len(t.Actions), all)
+	count := fmt.Sprintf("%d of %d services", len(t.Actions), all)
+	if more := len(t.possibleRestarts()); more > 0 {
+		return fmt.Sprintf("%s, and perhaps %d more", count, more)
+	}
+	return count
 }
 
 // envChange names the variables of `env` that change.
@@ -186,7 +190,7 @@ func (c *change) serviceChanges() []port.ServiceChange {
 	for _, name := range c.services() {
 		all = append(all, port.ServiceChange{Name: name, Action: string(c.Actions[name].Verb), Reason: c.Actions[name].reason()})
 	}
-	return all
+	return append(all, c.possibleChanges()...)
 }
 
 func (a *action) reason() string {

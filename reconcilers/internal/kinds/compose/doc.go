@@ -22,6 +22,7 @@
 //
 //   - enact.go applies a change, and undo.go and resolved.go undo one. Both change containers through an operator
 //     (operator.go), whose waiter (await.go) watches the services come up. jobs.go tells a job from a server that has quit.
+//     addresses.go restarts the services that depend on one with a new address.
 //   - forward.go and forward_files.go apply a change again if its earlier image does not come up in the undo.
 //   - trigger.go handles files that change later in the run.
 //   - boot.go starts services with the host, backup.go names their data, and health.go checks them for `golem status`.

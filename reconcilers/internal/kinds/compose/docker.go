@@ -121,6 +121,9 @@ type inspection struct {
 		Type, Name, Source, Destination string
 		RW                              bool
 	}
+	NetworkSettings struct {
+		Networks map[string]struct{ IPAddress, GlobalIPv6Address string }
+	}
 }
 
 func (in *inspection) facts() faults.Container {
@@ -160,7 +163,8 @@ func (c client) observe(ctx context.Context) (project, error) {
 func (c client) containerOf(in *inspection) container {
 	found := container{
 		ID: in.ID, Name: strings.TrimPrefix(in.Name, "/"), Number: in.Config.Labels[labelNumber], Hash: in.Config.Labels[labelHash],
-		ImageID: strings.TrimPrefix(in.Image, "sha256:"), Status: c.statusOf(in), StartedAt: in.State.StartedAt, details: in,
+		ImageID: strings.TrimPrefix(in.Image, "sha256:"), Status: c.statusOf(in), StartedAt: in.State.StartedAt,
+		Addresses: in.addresses(), details: in,
 	}
 	verdict := faults.Judge(in.facts(), time.Now())
 	found.IsFailing = verdict == faults.Restarting || verdict == faults.Unhealthy

@@ -130,12 +130,10 @@ func (t *turn) prepareHost(ctx context.Context, o *operator, store port.Store) e
 
 // changeContainers performs the actions, and waits until the services are up.
 func (o *operator) changeContainers(ctx context.Context) error {
-	for _, phase := range []func(context.Context) error{o.takeDown, o.bringUp, o.awaitStable} {
-		if err := phase(ctx); err != nil {
-			return err
-		}
+	if err := o.takeDown(ctx); err != nil {
+		return err
 	}
-	return nil
+	return o.bringUp(ctx)
 }
 
 // explainFailure turns a failure of changeContainers into a finalError. It also records how far the change got, in case the

@@ -131,7 +131,7 @@ func (r *Redo) saveNewVersion(ctx context.Context, store port.Store) error {
 		return nil
 	}
 	r.note = redoNote{Paths: map[string]host.Node{}, Containers: map[string][]container{}, WasWorking: true}
-	for _, name := range r.done.services(verbStart, verbRestart, verbRecreate) {
+	for _, name := range r.done.starting() {
 		s := r.done.To.Services[name].with(now.Services[name].Containers)
 		isFailing := !s.exists() || s.has(statusDown) || slices.ContainsFunc(s.Containers, func(c container) bool { return c.IsFailing })
 		r.note.WasWorking = r.note.WasWorking && !isFailing
@@ -245,6 +245,7 @@ func (r *Redo) newOperator(ctx context.Context, store port.Store) (*operator, er
 		a.earlier, a.Replaced, a.FreesPort = r.note.Containers[name], first.Replaced, first.FreesPort
 		a.ImageID = cmp.Or(service{Containers: a.earlier}.first().ImageID, first.ImageID)
 	}
+	again.startFallenDependents(r.done.From)
 	again.Files, err = r.fileChanges(store)
 	return &operator{client: r.client, change: again}, err
 }

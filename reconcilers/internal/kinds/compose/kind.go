@@ -30,7 +30,7 @@ var Kind = port.Kind{
 		Name: "compose", Version: 1, LabelAttr: "name",
 		Doc: "A docker compose project: its files, containers and images. The host's own compose does the work, version 2 or 1.29. " +
 			"Declare docker and compose above it, or install them yourself.\n\n" +
-			"The plan names each service that starts, is recreated, restarts or is removed, and no other service is touched. " +
+			"The plan names each service that starts, is recreated, restarts, may restart or is removed, and no other service is touched. " +
 			"A service changes with its configuration, its build context, or a mounted file that the run changes. " +
 			"A service fails the leaf if it becomes unhealthy, or exits and is no finished job. " +
 			"A rollback brings back the earlier images, without a registry. No undo deletes a volume, and only `golem rollback --data` rolls one back. " +

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
@@ -97,19 +98,45 @@ func (o *operator) removeNetworks(ctx context.Context, names []string) error {
 	return nil
 }
 
-// bringUp creates, starts and restarts services, each after the services that it depends on.
-func (o *operator) bringUp(ctx context.Context) error {
-	starting := o.services(verbStart, verbRestart, verbRecreate)
-	for _, group := range o.To.startOrder() {
-		group = slices.DeleteFunc(group, func(name string) bool { return !slices.Contains(starting, name) })
-		if err := o.tolerate(o.awaitDependencies(ctx, group)); err != nil {
+// bringUp creates, starts and restarts services, and waits until they are up. A service that docker has restarted meanwhile
+// shows its new address only then, so its dependents get another round.
+func (o *operator) bringUp(ctx context.Context) (err error) {
+	var started []string
+	for {
+		if started, err = o.startRemaining(ctx, started); err != nil {
 			return err
 		}
-		if err := o.tolerate(o.startGroup(ctx, group)); err != nil {
+		if err := o.tolerate(o.awaitStable(ctx)); err != nil || len(o.failures) > 0 {
+			return err
+		}
+		planned := len(o.Actions)
+		if err := o.tolerate(o.followAddresses(ctx, started)); err != nil || len(o.Actions) == planned {
 			return err
 		}
 	}
-	return o.removeUnusedNetworks(ctx)
+}
+
+// starting lists the services that the change starts, restarts or recreates.
+func (c *change) starting() []string { return c.services(verbStart, verbRestart, verbRecreate) }
+
+// startRemaining starts the services that are not among the started ones, each after the services that it depends on.
+// It returns the longer list.
+func (o *operator) startRemaining(ctx context.Context, started []string) ([]string, error) {
+	for _, group := range o.To.startOrder() {
+		remaining := lists.Without(o.starting(), started) // followAddresses may have added some
+		group = slices.DeleteFunc(group, func(name string) bool { return !slices.Contains(remaining, name) })
+		if err := o.tolerate(o.awaitDependencies(ctx, group)); err != nil {
+			return nil, err
+		}
+		if err := o.tolerate(o.startGroup(ctx, group)); err != nil {
+			return nil, err
+		}
+		if err := o.tolerate(o.followAddresses(ctx, group)); err != nil {
+			return nil, err
+		}
+		started = append(started, group...)
+	}
+	return started, o.removeUnusedNetworks(ctx)
 }
 
 // awaitDependencies waits until the conditions in the depends_on of some services hold.
@@ -129,7 +156,7 @@ func (o *operator) awaitDependencies(ctx context.Context, names []string) error 
 // awaitStable sleeps for the duration that the scroll sets in stays_up. It then waits until the started services are up.
 func (o *operator) awaitStable(ctx context.Context) error {
 	conditions := map[string]string{}
-	for _, name := range o.services(verbStart, verbRestart, verbRecreate) {
+	for _, name := range o.starting() {
 		if !o.To.Services[name].has(statusDown) {
 			conditions[name] = conditionHealthy
 		}

@@ -47,7 +47,7 @@ func (c *change) addFollowers() {
 		if builder := c.builderOf(s.Image); builder != "" && s.Context == "" {
 			c.act(name, verbRecreate, "it has the image that "+builder+" builds")
 		}
-		for _, other := range c.services(verbStart, verbRestart, verbRecreate) {
+		for _, other := range c.starting() {
 			switch tie := s.Needs[other]; {
 			case tie.Joins && c.creates(other):
 				c.act(name, verbRecreate, "it is attached to the container of "+other)

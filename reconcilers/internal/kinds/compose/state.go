@@ -92,6 +92,8 @@ type container struct {
 	Status    status  `json:"status"`
 	StartedAt string  `json:"started_at"`
 	Mounts    []mount `json:"mounts,omitempty"`
+	// Addresses has an entry like "shop_default 172.18.0.2" for each IP address.
+	Addresses []string `json:"addresses,omitempty"`
 	// IsFailing is true if the container was unhealthy, or between two restarts.
 	IsFailing bool `json:"failing,omitempty"`
 

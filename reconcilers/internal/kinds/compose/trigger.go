@@ -86,6 +86,9 @@ func (Reconciler) Foretell(w *port.World, g *scrolls.Glyph, name, _ string) (*po
 			parts = append(parts, string(v)+"s "+port.AndList(names))
 		}
 	}
+	if names := slices.Sorted(maps.Keys(t.possibleRestarts())); len(names) > 0 {
+		parts = append(parts, "also restarts "+port.AndList(names)+" if an address changes")
+	}
 	builds := slices.ContainsFunc(t.services(), func(name string) bool { return t.Actions[name].Build })
 	if builds && checkpoint.IsWanted(w, g) {
 		parts = append(parts, "first stops all services for a checkpoint")

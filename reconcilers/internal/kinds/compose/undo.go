@@ -121,6 +121,7 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 	if err != nil {
 		return err
 	}
+	o.startFallenDependents(done.From)
 	o.addFollowers()
 	o.pinEarlierImages()
 	undefined, err := o.chooseConfig(ctx)
@@ -131,7 +132,7 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 	if redo != nil {
 		o.mayRefuse = done.newImages()
 	}
-	err = errors.Join(o.takeDown(ctx), o.bringUp(ctx), o.tolerate(o.awaitStable(ctx)))
+	err = errors.Join(o.takeDown(ctx), o.bringUp(ctx))
 	if err == nil && redo.isNeededAfter(o.failures) {
 		return redo.run(ctx, store, o.failures[0])
 	}
