@@ -76,3 +76,27 @@ tar cf /root/site/tool-2.tar tool-2 && rm -r /tmp/1`)
 	m.Destroy()
 	m.Same("after destroy", found)
 }
+
+// The scroll has no policy, and no run has a flag.
+func TestPHPServesEachVersionOfAnArchiveWithFixedTimes(t *testing.T) {
+	t.Parallel()
+	m := machine.BootProxied(t)
+	m.Write("/etc/nginx/conf.d/blog.conf",
+		"server { listen 8080; root /srv/blog; location / { include fastcgi.conf; fastcgi_pass unix:/run/php/php-fpm.sock; } }\n")
+	m.Sh("systemctl restart nginx $(basename /lib/systemd/system/php*-fpm.service)")
+	m.Declare("archive \"/srv/blog\" { source = \"blog.tar\" }\n")
+	serves := func(version string) {
+		t.Helper()
+		// opcache skips a file of the last two seconds, and then trusts its copy for two seconds.
+		m.Sh("sleep 3")
+		harness.Says(t, m.Must("curl", "-sS", "http://127.0.0.1:8080/index.php"), version+" is cached")
+	}
+	for _, version := range []string{"first", "second", "third"} {
+		m.Write("/root/blog/index.php", "<?php echo '"+version+"', opcache_is_script_cached(__FILE__) ? ' is cached' : '';\n")
+		m.Must("tar", "--mtime=2020-01-01", "-cf", machine.Site+"/blog.tar", "-C", "/root/blog", "index.php")
+		m.Apply()
+		serves(version)
+	}
+	m.Golem(0, "rollback", "--auto-approve")
+	serves("second")
+}

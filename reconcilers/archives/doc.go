@@ -6,7 +6,8 @@
 //   - kind.go declares the arguments. fetch.go opens the archive: from a local path, a URL or the journal. The loader
 //     presents a local directory as a tar (scrolls.OpenContent).
 //   - read.go iterates over the entries. list.go and check.go refuse an archive with an unsafe entry.
-//   - turn.go compares the recorded entries, the declared entries and the host. path.go plans each path.
+//   - turn.go compares the recorded entries, the declared entries and the host. path.go plans each path,
+//     and times.go its modification time.
 //   - prepare.go adds the parts that depend on earlier turns. judge.go and diff.go describe the changes for the plan.
 //     readable.go warns of modes that shut out readers.
 //   - enact.go writes the files, and undoes a step.

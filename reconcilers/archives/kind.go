@@ -35,7 +35,10 @@ var Kind = port.Kind{
 			"directory, is not a file, directory or link, or is setuid or setgid; or if the archive unpacks to more than 100,000 " +
 			"entries, or to more than a gigabyte and 200 times its own size. `plan` checks a local archive. `apply` downloads and " +
 			"checks one from a URL, before it shows its plan.\n\n" +
-			"Permissions and times come from the archive, except write permission for everybody and the setgid and sticky bits of " +
+			"Times come from the archive. But programs like PHP notice a change only by the time. So a new or changed file gets the " +
+			"present time if the archive's previous version had a file of the same time, or if the file that it replaces is not older. " +
+			"An undo restores the earlier times. A rollback gives a file the archive's time, unless the file has that already.\n\n" +
+			"Permissions come from the archive, except write permission for everybody and the setgid and sticky bits of " +
 			"directories. Owners, ACLs and extended attributes do not. A hard link becomes a file of its own. Existing " +
 			"directories stay as they are. Use `exclude` for a file that another glyph manages. When you remove the glyph from " +
 			"the scroll, exactly its files are removed, or what they replaced comes back; directories that golem created for it " +

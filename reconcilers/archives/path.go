@@ -151,10 +151,7 @@ func (t *turn) wantedNode(p *plannedPath) (host.Node, error) {
 		n.Links, n.Mount = p.now.Links, p.now.Mount // overwrite in place, because a rename would break the links or the mount
 	}
 	if p.now.Type != host.File || p.now.Hash != n.Hash {
-		n.Mtime = p.want.Mtime // only when the content changes, so that golem does not repair a mere touch(1)
-		if p.found.Type == host.File && p.found.Hash == n.Hash {
-			n.Mtime = p.found.Mtime
-		}
+		n.Mtime = t.times.timeFor(p) // only when the content changes, so that golem does not repair a mere touch(1)
 	}
 	return n, nil
 }

@@ -64,6 +64,7 @@ type turn struct {
 	prepared bool
 	// places caches the resolved location of each directory.
 	places map[string]port.Place
+	times  fileTimes
 }
 
 // A Sight is the observed state of an archive's paths on the host. Unseen is true if the archive is not downloaded yet.
@@ -119,6 +120,7 @@ func newTurn(ctx context.Context, w *port.World, r port.Request, prepared bool) 
 		}
 		t.wants[g.Key] = entries
 	}
+	t.readTimes()
 	if err := t.gather(); err != nil {
 		return nil, err
 	}
