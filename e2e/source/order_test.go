@@ -58,7 +58,7 @@ var order = []string{
 	"golem/reconcilers/internal/system/stopped", "golem/reconcilers/internal/backup/pending",
 	"golem/reconcilers/internal/system/libdnf",
 	"golem/reconcilers/internal/verify/configtest", "golem/reconcilers/internal/system/rpm", "golem/reconcilers/internal/system/dpkg", "golem/reconcilers/internal/system/filelock",
-	"golem/reconcilers/internal/system/sockets", "golem/reconcilers/internal/system/ufw",
+	"golem/reconcilers/internal/system/nginx", "golem/reconcilers/internal/system/sockets", "golem/reconcilers/internal/system/ufw",
 	"golem/reconcilers/internal/system/unitfiles", "golem/reconcilers/internal/system/unitsyntax", "golem/reconcilers/internal/system/rootfs",
 	"golem/reconcilers/internal/undo/moves", "golem/reconcilers/internal/undo/watch", "golem/reconcilers/internal/system/devices", "golem/reconcilers/internal/problem",
 	"golem/reconcilers/internal/system/confine",

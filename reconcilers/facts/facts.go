@@ -2,7 +2,7 @@
 //
 //   - facts.go and route_linux.go build the language's `host` object.
 //   - data.go implements the data blocks "command", "file" and "http"; secret.go and key_pair.go implement "secret".
-//   - nginx.go and nginx_config.go implement the data block "nginx".
+//   - nginx.go and nginx_warnings.go implement the data block "nginx".
 //   - reboot.go and kernels.go detect that the host needs a reboot.
 package facts
 

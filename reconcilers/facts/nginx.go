@@ -9,6 +9,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/nginx"
 	"golem/reconcilers/internal/system/rootfs"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -41,26 +42,26 @@ type nginxSite struct {
 	root      rootfs.Root
 	addresses []string
 	domains   []string
-	places    []string    // the paths that the file may have, from the one that nginx reads first
-	now       nginxConfig // the host's present configuration
+	places    []string     // the paths that the file may have, from the one that nginx reads first
+	now       nginx.Config // the host's present configuration
 }
 
 func readNginxData(h *host.Host, a scrolls.Attrs) map[string]string {
 	name, root := port.Str(a, "name"), rootfs.Root(h.Root)
-	s := nginxSite{root: root, domains: port.Strings(a, "domains"), now: readNginx(root, nil), places: []string{
-		nginxDir + "/conf.d/" + name + ".conf", nginxDir + "/conf.d/zz-site-" + name + ".conf", nginxDir + "/sites-enabled/zz-site-" + name,
+	s := nginxSite{root: root, domains: port.Strings(a, "domains"), now: nginx.Read(root, nil), places: []string{
+		nginx.Dir + "/conf.d/" + name + ".conf", nginx.Dir + "/conf.d/zz-site-" + name + ".conf", nginx.Dir + "/sites-enabled/zz-site-" + name,
 	}}
 	if file := port.Str(a, "path"); file != "" {
 		s.places = []string{file}
 	}
 	for _, address := range port.Strings(a, "listen") {
-		s.addresses = append(s.addresses, listenAddress(address))
+		s.addresses = append(s.addresses, nginx.ListenAddress(address))
 	}
 	values := s.place()
 	if remark := port.Str(a, "remark"); remark != "" {
 		values["warning"] = strings.TrimSpace(values["warning"] + "\n" + remark)
 	}
-	values["group"] = s.now.group
+	values["group"] = s.now.Group
 	return values
 }
 
@@ -68,10 +69,10 @@ func readNginxData(h *host.Host, a scrolls.Attrs) map[string]string {
 func (s nginxSite) place() map[string]string {
 	first := max(0, slices.IndexFunc(s.places, func(file string) bool { return !s.root.Lacks(file) }))
 	// If no place spares every server, golem's own sites may yield to each other.
-	for _, mayYield := range []func(listener) bool{s.isPlaceholder, s.isGolems} {
+	for _, mayYield := range []func(nginx.Listener) bool{s.isPlaceholder, s.isGolems} {
 		for _, file := range s.places[first:] {
 			after := s.configWith(file)
-			isRead := file == s.places[first] || slices.Contains(after.files, file)
+			isRead := file == s.places[first] || slices.Contains(after.Files, file)
 			if isRead && s.displaced(after, mayYield) == nil {
 				return map[string]string{"path": file, "warning": s.warnings(after, file)}
 			}
@@ -80,27 +81,27 @@ func (s nginxSite) place() map[string]string {
 	other := s.displaced(s.configWith(s.places[first]), s.isGolems)
 	return map[string]string{"path": s.places[first], "conflict": fmt.Sprintf(
 		"The server in %s gets the requests for unknown names at %s, and this site would take them. "+
-			"Add default_server to that server's listen directive, and reload nginx.", other.file, other.address)}
+			"Add default_server to that server's listen directive, and reload nginx.", other.File, other.Address)}
 }
 
 // configWith returns the configuration as it would be with the site in a file.
-func (s nginxSite) configWith(file string) nginxConfig {
+func (s nginxSite) configWith(file string) nginx.Config {
 	replaced := map[string]string{}
 	for _, other := range s.places {
 		replaced[other] = ""
 	}
 	replaced[file] = "server { listen " + strings.Join(s.addresses, "; listen ") + "; }"
-	return readNginx(s.root, replaced)
+	return nginx.Read(s.root, replaced)
 }
 
 // displaced returns a present default server that is none in another configuration, or nil.
-func (s nginxSite) displaced(after nginxConfig, mayYield func(listener) bool) *listener {
+func (s nginxSite) displaced(after nginx.Config, mayYield func(nginx.Listener) bool) *nginx.Listener {
 	for _, address := range s.addresses {
-		was, is := s.now.defaultAt(address), after.defaultAt(address)
-		if was == nil || is == nil || slices.Contains(s.places, was.file) {
+		was, is := s.now.DefaultAt(address), after.DefaultAt(address)
+		if was == nil || is == nil || slices.Contains(s.places, was.File) {
 			continue
 		}
-		if is.file != was.file && !mayYield(*was) {
+		if is.File != was.File && !mayYield(*was) {
 			return was
 		}
 	}
@@ -108,13 +109,15 @@ func (s nginxSite) displaced(after nginxConfig, mayYield func(listener) bool) *l
 }
 
 // isGolems reports whether one of the modules site and certificate wrote a server.
-func (s nginxSite) isGolems(l listener) bool {
-	return isChallengeServer(l) || strings.Contains(s.root.Read(l.file), "/.well-known/golem-site")
+func (s nginxSite) isGolems(l nginx.Listener) bool {
+	return isChallengeServer(l) || strings.Contains(s.root.Read(l.File), "/.well-known/golem-site")
 }
 
 // isPlaceholder reports whether a server of those modules answers unknown names only with an error.
-func (s nginxSite) isPlaceholder(l listener) bool {
-	return isChallengeServer(l) || (l.isTLS && s.isGolems(l))
+func (s nginxSite) isPlaceholder(l nginx.Listener) bool {
+	return isChallengeServer(l) || (l.IsTLS && s.isGolems(l))
 }
 
-func isChallengeServer(l listener) bool { return strings.HasPrefix(path.Base(l.file), "zz-acme-") }
+func isChallengeServer(l nginx.Listener) bool {
+	return strings.HasPrefix(path.Base(l.File), "zz-acme-")
+}

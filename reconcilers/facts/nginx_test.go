@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/nginx"
 	"golem/scrolls"
 )
 
@@ -57,7 +58,7 @@ func TestASiteIsPlacedWhereItReplacesNoDefaultServer(t *testing.T) {
 			all := files{"nginx.conf": debian}
 			maps.Copy(all, c.files)
 			got := readNginxData(hostWithNginx(t, all), scrolls.Attrs{"name": "shop", "listen": []any{"80", "443"}, "domains": []any{"shop.test"}})
-			for name, want := range map[string]string{"path": nginxDir + "/" + c.path, "conflict": c.conflict, "warning": c.warning} {
+			for name, want := range map[string]string{"path": nginx.Dir + "/" + c.path, "conflict": c.conflict, "warning": c.warning} {
 				if !strings.Contains(got[name], want) || (want == "" && got[name] != "") {
 					t.Errorf("%s is %q, want %q", name, got[name], want)
 				}
@@ -89,7 +90,7 @@ func hostWithNginx(t *testing.T, all map[string]string) *host.Host {
 	t.Helper()
 	root := t.TempDir()
 	for name, text := range all {
-		file := filepath.Join(root, nginxDir, name)
+		file := filepath.Join(root, nginx.Dir, name)
 		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(text), 0o644)); err != nil {
 			t.Fatal(err)
 		}
