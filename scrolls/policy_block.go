@@ -92,10 +92,10 @@ func setIgnoredChecks(p *Policy, v cty.Value) string {
 			coversName := isWild && strings.HasPrefix(name, start)
 			return pattern == name || isOfFamily || coversName
 		}
-		names := []string{"unit:", "start:", "config:", "effect:", "log:", "container:", "compose:", "check:", "dpkg", "ca-bundle", "logins"}
+		names := []string{"unit:", "start:", "config:", "certificate:", "effect:", "log:", "container:", "compose:", "check:", "dpkg", "ca-bundle", "logins"}
 		if strings.ContainsFunc(pattern, unicode.IsSpace) || !slices.ContainsFunc(names, canMatch) {
-			return "each pattern names checks: unit:NAME, start:NAME, config:PROGRAM, effect:UNIT, effect:PATH, log:UNIT, " +
-				"container:NAME, compose:NAME, check:LEAF, dpkg, ca-bundle or logins"
+			return "each pattern names checks: unit:NAME, start:NAME, config:PROGRAM, certificate:DOMAIN, effect:UNIT, effect:PATH, " +
+				"log:UNIT, container:NAME, compose:NAME, check:LEAF, dpkg, ca-bundle or logins"
 		}
 	}
 	p.IgnoreChecks = strings.Join(patterns, "\n")

@@ -57,6 +57,7 @@ var order = []string{
 	"golem/reconcilers/internal/system/passwd", "golem/reconcilers/internal/system/systemd", "golem/reconcilers/internal/installed",
 	"golem/reconcilers/internal/system/stopped", "golem/reconcilers/internal/backup/pending",
 	"golem/reconcilers/internal/system/libdnf",
+	"golem/reconcilers/internal/verify/certificates",
 	"golem/reconcilers/internal/verify/configtest", "golem/reconcilers/internal/system/rpm", "golem/reconcilers/internal/system/dpkg", "golem/reconcilers/internal/system/filelock",
 	"golem/reconcilers/internal/system/nginx", "golem/reconcilers/internal/system/sockets", "golem/reconcilers/internal/system/ufw",
 	"golem/reconcilers/internal/system/unitfiles", "golem/reconcilers/internal/system/unitsyntax", "golem/reconcilers/internal/system/rootfs",

@@ -20,6 +20,8 @@ type Listener struct {
 	IsDefault bool   // it has default_server
 	IsTLS     bool
 	Names     []string // the server's server_name
+	// Certificates are the paths in the server's ssl_certificate, or else in that of the http block.
+	Certificates []string
 }
 
 // A Config has the listeners of nginx's configuration, in the order in which nginx reads them.
@@ -46,17 +48,23 @@ type parser struct {
 	replaced map[string]string // texts to assume in place of the host's files
 	config   Config
 
-	reading     []string // the files that are being read, which ends a circle of includes
-	blocks      []string // the names of the open blocks
-	serverFile  string
-	serverNames []string
-	serverStart int // the index of the open server's first listener
+	reading                              []string // the files that are being read, which ends a circle of includes
+	blocks                               []string // the names of the open blocks
+	serverFile                           string
+	serverNames                          []string
+	serverCertificates, httpCertificates []string
+	serverStart                          int // the index of the open server's first listener
 }
 
 // Read reads nginx's configuration as it would be with some files replaced or added.
 func Read(root rootfs.Root, replaced map[string]string) Config {
 	p := parser{root: root, replaced: replaced}
 	p.readFile(Dir + "/nginx.conf")
+	for i, l := range p.config.Listeners {
+		if len(l.Certificates) == 0 {
+			p.config.Listeners[i].Certificates = p.httpCertificates
+		}
+	}
 	return p.config
 }
 
@@ -97,7 +105,7 @@ func (p *parser) isInServer() bool { return slices.Equal(p.blocks, []string{"htt
 func (p *parser) openBlock(file string, words []string) {
 	p.blocks = append(p.blocks, strings.Join(words, " "))
 	if p.isInServer() {
-		p.serverFile, p.serverNames, p.serverStart = file, nil, len(p.config.Listeners)
+		p.serverFile, p.serverNames, p.serverCertificates, p.serverStart = file, nil, nil, len(p.config.Listeners)
 	}
 }
 
@@ -107,7 +115,7 @@ func (p *parser) closeBlock() {
 			p.directive([]string{"listen", "80"})
 		}
 		for i := p.serverStart; i < len(p.config.Listeners); i++ {
-			p.config.Listeners[i].Names = p.serverNames
+			p.config.Listeners[i].Names, p.config.Listeners[i].Certificates = p.serverNames, p.serverCertificates
 		}
 	}
 	p.blocks = p.blocks[:max(0, len(p.blocks)-1)]
@@ -117,11 +125,15 @@ func (p *parser) directive(words []string) {
 	switch {
 	case len(words) < 2:
 	case words[0] == "include":
-		p.include(words[1])
+		p.include(absolute(words[1]))
 	case words[0] == "user" && len(p.blocks) == 0: // without a second word, the group has the user's name
 		p.config.Group = words[len(words)-1]
 	case words[0] == "server_name" && p.isInServer():
 		p.serverNames = append(p.serverNames, words[1:]...)
+	case words[0] == "ssl_certificate" && p.isInServer():
+		p.serverCertificates = append(p.serverCertificates, absolute(words[1]))
+	case words[0] == "ssl_certificate" && slices.Equal(p.blocks, []string{"http"}):
+		p.httpCertificates = append(p.httpCertificates, absolute(words[1]))
 	case words[0] == "listen" && p.isInServer():
 		p.config.Listeners = append(p.config.Listeners, Listener{
 			File: p.serverFile, Address: ListenAddress(words[1]), IsTLS: slices.Contains(words, "ssl"),
@@ -130,10 +142,15 @@ func (p *parser) directive(words []string) {
 	}
 }
 
-func (p *parser) include(glob string) {
-	if !path.IsAbs(glob) {
-		glob = path.Join(Dir, glob)
+// absolute resolves a path of the configuration, as nginx does.
+func absolute(file string) string {
+	if path.IsAbs(file) {
+		return file
 	}
+	return path.Join(Dir, file)
+}
+
+func (p *parser) include(glob string) {
 	files := p.root.Glob(glob)
 	for file := range p.replaced {
 		if matches, _ := path.Match(glob, file); matches { // a bad pattern matches nothing

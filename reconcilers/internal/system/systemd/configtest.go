@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"golem/internal/unanswered"
+	"golem/reconcilers/internal/verify/certificates"
 	"golem/reconcilers/internal/verify/configtest"
 	"golem/reconcilers/port"
 )
@@ -17,6 +18,7 @@ type RefusedError struct {
 	Verb, Unit   string
 	Check, Cause string
 	IsUnanswered bool
+	advice       string // replaces the usual hint
 }
 
 func (e *RefusedError) Error() string {
@@ -32,6 +34,9 @@ func (*RefusedError) Retryable() bool { return false }
 
 // Hint suggests how to resolve the error.
 func (e *RefusedError) Hint() string {
+	if e.advice != "" {
+		return e.advice
+	}
 	if e.IsUnanswered {
 		return fmt.Sprintf("run the test by hand; if it only needs more time, raise the policy's timeout, or add %q to its ignore_checks", e.Check)
 	}
@@ -40,7 +45,7 @@ func (e *RefusedError) Hint() string {
 
 // CheckConfig returns a *RefusedError if a restart or reload of a unit would reach a running server whose configuration test
 // fails, or gives no answer within the policy's timeout. It ignores a test that cannot run on this host. An undo waits only
-// briefly for an answer, and then goes ahead with a note.
+// briefly for an answer, and then goes ahead with a note. nginx is also refused if a domain would lose its valid certificate.
 func CheckConfig(ctx context.Context, w *port.World, verb, id string) error {
 	if verb != "restart" && verb != "reload" {
 		return nil
@@ -73,6 +78,10 @@ func CheckConfig(ctx context.Context, w *port.World, verb, id string) error {
 		refused := &RefusedError{Verb: verb, Unit: id, Check: t.Check, Cause: fault}
 		if errors.As(err, new(*configtest.UnansweredError)) {
 			refused.Cause, refused.IsUnanswered = err.Error(), true
+		}
+		if refused.Cause == "" && t.Unit == certificates.Unit {
+			loss := certificates.FindLoss(ctx, w.Host)
+			refused.Check, refused.Cause, refused.advice = loss.Check, loss.Cause, loss.Hint
 		}
 		if err := refuseIfRunning(ctx, w, t.Unit, refused); err != nil {
 			return err

@@ -79,6 +79,9 @@ func memoryOf(h *host.Host) *memory {
 // Ignore makes Installed skip the tests that match any of the patterns.
 func Ignore(h *host.Host, patterns []string) { memoryOf(h).ignored = patterns }
 
+// IsIgnored reports whether a check's name matches one of the patterns that Ignore got.
+func IsIgnored(h *host.Host, check string) bool { return Matches(memoryOf(h).ignored, check) }
+
 // Matches reports whether a check's name matches one of some patterns. A unit's name without a suffix means a service.
 func Matches(patterns []string, check string) bool {
 	return slices.ContainsFunc(patterns, func(pattern string) bool {
@@ -109,7 +112,7 @@ func Installed(h *host.Host) (all []Test) {
 	root := rootfs.Root(h.Root)
 	for i := range table {
 		r := &table[i]
-		if Matches(memoryOf(h).ignored, "config:"+r.name) || (r.unless != "" && !root.Lacks(r.unless)) {
+		if IsIgnored(h, "config:"+r.name) || (r.unless != "" && !root.Lacks(r.unless)) {
 			continue
 		}
 		for _, match := range root.Glob(cmp.Or(r.each, "/")) {
