@@ -32,6 +32,7 @@ func TestAProjectKeepsServingAtTheDefaults(t *testing.T) {
 	h.Rules(
 		machine.Rule{Name: "AServerThatExitsWithZeroIsUndone", Test: func(t *testing.T, m *machine.Machine) { quittingServerIsUndone(t, dockerHost{m}, nginx) }},
 		machine.Rule{Name: "AProxyFollowsANewAddress", Test: func(t *testing.T, m *machine.Machine) { proxyFollows(t, dockerHost{m}, nginx) }},
+		machine.Rule{Name: "ChecksAskTheNewContainer", Test: func(t *testing.T, m *machine.Machine) { checksAskTheNewContainer(t, dockerHost{m}) }},
 	)
 }
 
@@ -102,4 +103,28 @@ func proxyFollows(t *testing.T, h dockerHost, nginx string) {
 		t.Fatalf("the undo has given app the address %s again, so the story shows nothing", old)
 	}
 	h.answers(8080, "third")
+}
+
+func checksAskTheNewContainer(t *testing.T, h dockerHost) {
+	const (
+		check     = "check \"http\" {\nurl = \"http://127.0.0.1:8080/\"\ncontains = \"good\"\n}\n"
+		container = "container \"web\" {\nengine = \"docker\"\nimage = %q\nports = [\"8080:80\"]\nenv = { WORD = %q }\ncommand = [\"sh\", \"-c\", %q]\n}\n"
+	)
+	for _, declare := range []func(word string){
+		func(word string) {
+			h.writeProject("services:\n  web: { image: APP, environment: [WORD=" + word + "], ports: [\"8080:80\"] }\n")
+			h.Declare(shop() + check)
+		},
+		func(word string) { h.Declare(fmt.Sprintf(container, machine.StandIn, word, "exec /start") + check) },
+	} {
+		declare("good")
+		h.Apply()
+		declare("wrong")
+		harness.SaysAll(t, oneLine(h.ApplyFails(3)), "check http", "its changes were undone")
+		h.answers(8080, "one good")
+	}
+
+	h.Declare(fmt.Sprintf(container, machine.StandIn, "doomed", "/start & sleep 2; exit 7"))
+	harness.SaysAll(t, oneLine(h.ApplyFails(3)), "with exit code 7", "its changes were undone")
+	h.answers(8080, "one good")
 }

@@ -279,9 +279,17 @@ func (o *operation) run(ctx context.Context, c *container) error {
 	return o.watch(ctx, c)
 }
 
-// watch fails if the container does not stay up for a second.
+// watch fails if the container does not stay up for the policy's stays_up. Most faults show at once, so it also looks after a second.
 func (o *operation) watch(ctx context.Context, c *container) error {
-	if err := o.w.Host.Wait(ctx, time.Second); err != nil {
+	if err := o.lookAfter(ctx, c, time.Second, "it ended at once"); err != nil || o.w.UpTime <= time.Second {
+		return err
+	}
+	return o.lookAfter(ctx, c, o.w.UpTime-time.Second, fmt.Sprint("it ended within ", o.w.UpTime))
+}
+
+// lookAfter waits, and then fails if the container has exited since its start. ended begins the cause of that failure.
+func (o *operation) lookAfter(ctx context.Context, c *container, pause time.Duration, ended string) error {
+	if err := o.w.Host.Wait(ctx, pause); err != nil {
 		return err
 	}
 	now, err := o.reinspect(ctx, c)
@@ -291,9 +299,9 @@ func (o *operation) watch(ctx context.Context, c *container) error {
 	case !now.up() && now.State.Error != "":
 		return o.ended(ctx, now, now.State.Error)
 	case !now.up():
-		return o.ended(ctx, now, fmt.Sprintf("it ended at once, with exit code %d", now.State.ExitCode))
+		return o.ended(ctx, now, fmt.Sprintf("%s, with exit code %d", ended, now.State.ExitCode))
 	case now.RestartCount > c.RestartCount:
-		return o.ended(ctx, now, "it ended at once, and is started again and again")
+		return o.ended(ctx, now, ended+", and is started again and again")
 	}
 	return nil
 }

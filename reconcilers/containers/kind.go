@@ -23,8 +23,9 @@ var Kind = port.Kind{
 		Name: "container", Version: 1, LabelAttr: "name",
 		Doc: "A podman or docker container. golem compares only what you write. Containers cannot be changed, so for everything " +
 			"except `state` golem creates a new one in place of the old one. The old one's writable layer and anonymous volumes " +
-			"are lost; named volumes and directories of the host always stay. If the new container does not stay up for a second, " +
-			"the glyph fails with the container's last lines, and the old container keeps running.\n\n" +
+			"are lost; named volumes and directories of the host always stay. golem watches the new container for the policy's `stays_up`: " +
+			"three seconds by default, and at least one. If it exits meanwhile, the glyph fails with its last lines, and the old container " +
+			"runs again. The leaf's checks come after that watch. golem does not wait for the image's own health check, so write a `check`.\n\n" +
 			"Each revision records the image's ID. A failed leaf and a rollback bring that image back without a registry: golem holds " +
 			"the last three images that it replaced, as `localhost/golem-held:container.NAME.ID`, while the container is declared. " +
 			"If the image is gone, the plan says so, and the container gets its tag's image. So does a container that is replaced " +

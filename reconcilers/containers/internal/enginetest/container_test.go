@@ -6,6 +6,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"golem/apply"
 	"golem/reconcilers/fake"
@@ -266,5 +267,31 @@ func TestAContainerIsNotReplacedIfItsTemporaryNameIsTaken(t *testing.T) {
 	}
 	if h.Print() != was {
 		t.Errorf("was\n%s\nis\n%s", was, h.Print())
+	}
+}
+
+func TestANewContainerIsWatchedForStaysUp(t *testing.T) {
+	h := applytest.NewPodHost(t)
+	web := func(image string) *scrolls.Scroll {
+		return applytest.Once(applytest.Container("web", image))
+	}
+	h.MustApply(t, web("app:1"))
+	was, arrange, waited := h.Print(), h.Arrange, time.Duration(0)
+	h.Arrange = func(own *theHost.Host) {
+		arrange(own)
+		own.Sleep = func(_ context.Context, d time.Duration) error {
+			if waited += d; waited == 3*time.Second {
+				h.Host("podman", "stop", "web")
+			}
+			return nil
+		}
+	}
+	r, err := h.Apply(web("app:2"), "run")
+	if err != nil {
+		t.Fatal(err)
+	}
+	applytest.Says(t, applytest.ReportText(t, r), "start the container web: it ended within 3s")
+	if h.Print() != was {
+		t.Errorf("the old container is not back:\nwas\n%s\nis\n%s", was, h.Print())
 	}
 }

@@ -31,10 +31,10 @@ func TestARunMakesNoUnnecessaryEngineCalls(t *testing.T) {
 				wants  string
 			}{
 				{"create", pods(1, "app:1"), "ps, network ls, network inspect, image inspect, version; network inspect, network create; " +
-					"ps, image inspect, network inspect, create, start, inspect"},
+					"ps, image inspect, network inspect, create, start, inspect, inspect"},
 				{"nothing", pods(1, "app:1"), "inspect, network inspect"},
 				{"replace", pods(1, "app:2"), "inspect, network inspect, image inspect, version; " +
-					"inspect, image inspect, network inspect, stop, rename, create, start, inspect, images, tag, rm"},
+					"inspect, image inspect, network inspect, stop, rename, create, start, inspect, inspect, images, tag, rm"},
 				{"remove", nil, "inspect, network inspect, ps; inspect, stop, rm, inspect, version; image inspect, image inspect, rmi; " +
 					"network inspect, ps, network rm, network inspect"},
 				{"create several", pods(4, "app:1"), ""},
