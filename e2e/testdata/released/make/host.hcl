@@ -312,6 +312,16 @@ scroll "captured-more" {
   }
 }
 
+scroll "short-forms" {
+  apt "listed" { name = ["listed-a", "listed-b"] }
+  line "/etc/found.short" { line = "version ${var.version}" }
+  command "shell-line" {
+    run    = "echo ${var.version} >/etc/shell-line"
+    undo   = "rm -f /etc/shell-line"
+    unless = "grep -qsx ${var.version} /etc/shell-line"
+  }
+}
+
 scroll "data" {
   dataset "mail" { paths = ["/var/vmail-${var.version}"] }
 }

@@ -15,7 +15,7 @@ echo 'theirs' | tee /etc/found.list >/etc/found.old
 mkdir -p /run/mount # the first mount makes it
 echo 'theirs' >/etc/found.conf
 printf '{\n  "server": {"port": 80, "name": "web"}\n}\n' >/etc/found.json
-echo 'theirs' >/etc/found.shared
+echo 'theirs' | tee /etc/found.short >/etc/found.shared
 
 # deb NAME VERSION [FIELD]: a package with one file, and with the scripts that lie in deb/DEBIAN.
 deb() {
@@ -48,7 +48,7 @@ printf '#!/bin/sh\n[ "$1" != purge ] || rm -rf /var/lib/store\n' >deb/DEBIAN/pos
 deb store 1.0
 deb successor 1.0 'Conflicts: rival'
 deb lean 1.0 'Recommends: extra'
-for name in extra scripted-lib current rival old-a old-b own; do deb "$name" 1.0; done
+for name in extra scripted-lib current rival old-a old-b own listed-a listed-b; do deb "$name" 1.0; done
 cp /srv/repo/own_1.0_all.deb .
 apt-get update
 
