@@ -121,6 +121,23 @@ func TestABeforeThatFailsLeavesTheHostUntouched(t *testing.T) {
 	o.has("web2,web3", "etc/one", absent)
 }
 
+func TestRollbackAllReachesEveryHostOnceTheBalancerAcceptsTheFailedOneAgain(t *testing.T) {
+	t.Parallel()
+	o := shop(t)
+	o.apply(0, "@web")
+	o.Write("events", "")
+	o.program("repo/lb", balancer+`[ "$1 $GOLEM_HOST $(cat ../hosts/web2/tree/etc/one)" != "in web2 2" ]`)
+	said := o.apply(3, "@web", "--batch", "1", "--rollback-all", "--var", "v=2").Stdout
+	o.saw("out:web1 web1=2 in:web1 out:web2 web2=2 in:web2 web2=1 in:web2 out:web1 web1=1 in:web1")
+	harness.Says(t, said, "Rolled back, because web2 failed: web1, web2.")
+
+	t.Log("while the balancer refuses that host, no other one is drained")
+	o.files("in-web2-fails", "")
+	said = o.apply(3, "@web", "--batch", "1", "--rollback-all", "--var", "v=2").Stdout
+	o.saw("out:web1 web1=2 in:web1 out:web2 web2=2 in:web2 web2=1 in:web2")
+	harness.SaysAll(t, said, "Rolled back, because web2 failed: web2.", "web1: not rolled back: another host could not be brought back")
+}
+
 func TestAnAfterThatFailsStopsTheRollout(t *testing.T) {
 	t.Parallel()
 	o := shop(t)

@@ -165,6 +165,8 @@ type target struct {
 	err             error    // why the host returned no Outcome, like a failed login
 	postRunErrors   []error  // errors from confirming, rebooting, rolling back or undraining
 
+	hasOnlyFailedUndo bool // the run succeeded here, but --rollback-all could not undo it
+
 	reboot             *rebootStatus   // nil unless a reboot was requested
 	declaredMigrations []HostMigration // set when the scroll is loaded, if it has earlier ones
 

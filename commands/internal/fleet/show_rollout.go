@@ -41,7 +41,7 @@ func showDecisions(out *plan.Printer, hosts []*hostRun) (err error) {
 }
 
 func stopReasons(targets []*target) (sentences []string) {
-	failed := filter(targets, func(t *target) bool { return t.hasFailed() && t.exitCode() != exitInterrupted })
+	failed := filter(targets, func(t *target) bool { return t.hasFailed() && t.exitCode() != exitInterrupted && !t.hasOnlyFailedUndo })
 	broken := slices.DeleteFunc(slices.Clone(failed), (*target).isPaused)
 	worse := filter(targets, func(t *target) bool { return len(t.health.rolledBackFor) > 0 })
 	why := "of the pause on " + joinNames(failed)

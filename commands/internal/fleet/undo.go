@@ -45,7 +45,9 @@ func (r *hostRunner) undoScroll(ctx context.Context, t *target) bool {
 		t.isUndone = t.reboot.err == nil && t.reboot.result.Outcome == apply.RolledBack
 		return t.hasSeveralScrolls() && t.reboot.isHealthy() // with one scroll, Apply has undrained such a host
 	}
+	hadFailed := t.hasFailed()
 	if err := r.runRollback(ctx, t); err != nil {
+		t.hasOnlyFailedUndo = !hadFailed
 		hint := "golem --on " + t.Name + " history shows where it stands"
 		t.postRunErrors = append(t.postRunErrors, port.WrapWithHint(fmt.Errorf("not rolled back: %w", err), cmp.Or(port.HintOf(err), hint)))
 		return false

@@ -2,8 +2,8 @@ package rollout
 
 import (
 	"context"
+	"slices"
 	"sync"
-	"sync/atomic"
 )
 
 // This file decides when a host leaves its load balancer, and when it returns (ADR 0192).
@@ -61,7 +61,6 @@ type Drainer[H comparable] struct {
 	all      []H
 	surveyed []Group[H] // the groups with several hosts in the run
 	groups   []Group[H] // those of them that keep a host in service
-	isHalted atomic.Bool
 
 	mu     sync.Mutex
 	states map[H]drainState
@@ -74,6 +73,7 @@ type drainState struct {
 	hasRunHook  bool // this rollout has run "before", and no "after" has succeeded since
 	isSettled   bool // this rollout has begun the host's run, or has failed the host
 	awaitsRetry bool // "after" has failed ahead of the host's run, and runs again behind it
+	isStuck     bool // "after" has failed and stopped the rollout, and has not succeeded since, as it may after an undo
 }
 
 // NewDrainer returns a Drainer for all hosts of a run. It keeps a host of each group in service, unless the group has
@@ -101,8 +101,12 @@ func (d *Drainer[H]) update(h H, change func(*drainState)) {
 // Condition returns a host's last known condition.
 func (d *Drainer[H]) Condition(h H) Condition { return d.state(h).Condition }
 
-// IsHalted reports whether an "after" hook has failed, so that no further host may be drained.
-func (d *Drainer[H]) IsHalted() bool { return d.isHalted.Load() }
+// IsHalted reports whether a host is out of service because its "after" hook has failed. No further host may be drained meanwhile.
+func (d *Drainer[H]) IsHalted() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.ContainsFunc(d.all, func(h H) bool { return d.states[h].isStuck })
+}
 
 // FoundDrained notes that an earlier rollout has left a host drained. Call it before Survey.
 func (d *Drainer[H]) FoundDrained(h H) {
@@ -160,7 +164,7 @@ func (d *Drainer[H]) bringBack(ctx context.Context, h H) error {
 	}
 	wasDrained := d.Condition(h).IsDrained
 	d.update(h, func(s *drainState) {
-		s.IsDrained, s.isLeftOver, s.hasRunHook, s.awaitsRetry = false, false, false, false
+		s.IsDrained, s.isLeftOver, s.hasRunHook, s.awaitsRetry, s.isStuck = false, false, false, false, false
 	})
 	if !wasDrained {
 		return nil
@@ -172,8 +176,7 @@ func (d *Drainer[H]) bringBack(ctx context.Context, h H) error {
 }
 
 func (d *Drainer[H]) halt(h H, err error) {
-	d.update(h, func(s *drainState) { s.isSettled = true })
-	d.isHalted.Store(true)
+	d.update(h, func(s *drainState) { s.isSettled, s.isStuck = true, true })
 	d.hosts.Fail(h, err)
 }
 
