@@ -22,6 +22,13 @@ func TestAnOrdinaryUserTestsAScroll(t *testing.T) {
 			t.Errorf("the caller has changed: %s\nbefore:\n%safter:\n%s", diff, files, now)
 		}
 	})
+	w.rule(t, "WithNothingSetAnUpdateToAWrongRootFails", func(t *testing.T) {
+		scroll := harness.Snippet(t, harness.ReadPage(t, "../../README.md"), "scroll")
+		w.declare(scroll)
+		w.MustAsDev("git init -q -b main .; git add -A; git commit -qm one")
+		w.declare(strings.Replace(scroll, "root /srv/www;", "root /srv/ww;", 1))
+		harness.SaysAll(t, w.test(3, "--from main"), "passed  from", "404", "at the step apply")
+	})
 	w.rule(t, "AChangeThatIsNotInEffectFailsAndPackagesAreKept", func(t *testing.T) {
 		downloads := w.Downloads.Load()
 		w.declare(hurried + `apt "nginx-light" {}
@@ -114,6 +121,20 @@ service "once" {
 		w.declare(`command "once" { run = ["touch", "/run/ready"] }
 process "app" { command = ["sh", "-ec", "sleep 2; test -e /run/ready; exec sleep infinity"] }`)
 		harness.SaysAll(t, w.test(3), "passed  apply", "app.service")
+	})
+	w.rule(t, "APackagesServiceThatCrashesSoonAfterTheRestartFailsTheTest", func(t *testing.T) {
+		w.write("p/lib/systemd/system/app.service", "[Service]\nExecStart=/bin/sh -ec 'sleep 2; . /etc/app.conf; exec sleep infinity'\n[Install]\nWantedBy=multi-user.target\n")
+		w.write("p/DEBIAN/control", "Package: app\nVersion: 1\nArchitecture: all\nMaintainer: m\nDescription: d\n")
+		w.Sh("cd " + machine.WorkDir + "; dpkg-deb --build p app.deb; rm -r p")
+		w.declare(`apt "app" { source = "app.deb" }
+command "once" { run = ["touch", "/run/ready"] }
+file "/etc/app.conf" { content = "test -e /run/ready\n" }
+service "app" {
+  state      = "running"
+  enabled    = true
+  restart_on = ["/etc/app.conf"]
+}`)
+		harness.SaysAll(t, w.test(3), "passed  apply", "at the step restart", "app.service")
 	})
 	w.rule(t, "FromAppliesTheCommitWithItsInventoryAndRollsBack", func(t *testing.T) {
 		w.declare(hurried + `variable "release" {}

@@ -47,7 +47,7 @@ type summary struct {
 	ignoredChecks     []string
 	mountPoints       []string
 	isProtected       bool
-	staysUp           time.Duration // the longest stays_up of a leaf that writes a service
+	staysUp           time.Duration // the longest stays_up of a leaf that declares a service or writes its unit
 }
 
 var ownService = pattern.Of(`/systemd/system/.*\.service`)
@@ -60,7 +60,7 @@ func summarize(scroll *scrolls.Scroll) summary {
 			if g.Kind == "mount" && text(g, "ensure") != "absent" {
 				s.mountPoints = append(s.mountPoints, g.Key.Parts()[0])
 			}
-			if g.Kind == "process" || ownService().MatchString(text(g, "path")) {
+			if g.Kind == "process" || g.Kind == "service" || ownService().MatchString(text(g, "path")) {
 				s.staysUp = max(s.staysUp, leaf.Policy.UpTime())
 			}
 		}
