@@ -44,7 +44,6 @@ func testARebuildFromAnOlderBackupEndsWithAWorkingSite(p bootedPair) {
 	writeFile(p.t, code+"/migrate.sql", "ALTER TABLE visits ADD IF NOT EXISTS colour text DEFAULT 'red'")
 	harness.NoError(p.t, harness.Quiet(exec.Command("tar", "-cf", p.Dir+"/web/shop.tar", "-C", code, "site.py", "migrate.sql")))
 	writeFile(p.t, p.Dir+"/web/shop.hcl", migratingApp)
-	web1.Write("/etc/golem/golem.hcl", "policy {\n  stays_up = \"0s\"\n  retry { max_attempts = 10 }\n}\n") // the application takes time to start
 	p.Must(p.t, 0, "add", "app")
 	p.rollOut(0)
 	harness.SaysAll(p.t, web1.Page(8081), "200 OK", "has red")
@@ -55,7 +54,6 @@ func testARebuildFromAnOlderBackupEndsWithAWorkingSite(p bootedPair) {
 	p.hosts["db1"] = db1
 	p.Env = append([]string{reachable(p.t, p.hosts)}, p.Env[1:]...)
 	machine.Cable(web1, webAddress, db1, dbAddress)
-	db1.Write("/etc/golem/golem.hcl", machine.NoWatch)
 	db1.Write("/root/store", store)
 	db1.Sh(startStore + "; base64 -d /root/store | tar -xC /home")
 

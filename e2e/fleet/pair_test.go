@@ -42,9 +42,6 @@ func bootPair(t *testing.T) bootedPair {
 	home := t.TempDir()
 	p.Dir, p.Env = t.TempDir(), []string{reachable(t, p.hosts), "HOME=" + home, "GOLEM_IDENTITY=" + home + "/golem-key.txt"}
 	machine.Cable(db1, dbAddress, web1, webAddress)
-	for _, m := range p.hosts {
-		m.Write("/etc/golem/golem.hcl", "policy {\n  stays_up = \"0s\"\n  retry { max_attempts = 2 }\n}\n")
-	}
 	web1.Repo(machine.Package{Name: "postgresql-client", Depends: "postgresql-client-common"}) // the tree has only the versioned one
 	web1.Sh("command -v python3 || apt-get install -y -qq --no-install-recommends python3 2>&1")
 	web1.Write("/srv/site.py", pairSite)

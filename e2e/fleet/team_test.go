@@ -54,12 +54,6 @@ func TestTheJobForPullRequestsWritesTheFilesAndTestsTheScrolls(t *testing.T) {
 // teamScroll has each host pull, run a release, and trust the others by ssh.
 const teamScroll = `name = "web"
 
-policy {
-  on_worse = "rollback"
-  stays_up = "0s"
-  retry { max_attempts = 1 }
-}
-
 data "secret" "ssh" { format = "ssh" }
 
 data "file" "host_key" { path = "/etc/ssh/ssh_host_ed25519_key.pub" }
