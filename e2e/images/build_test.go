@@ -109,7 +109,7 @@ func readmesScroll(t testing.TB) string {
 
 func TestTheReadmesScrollBuiltAndBootedEqualsItAppliedOnABootedHost(t *testing.T) {
 	t.Parallel()
-	declare := func(m *machine.Machine) { m.Write(machine.Site+"/main.hcl", readmesScroll(t)+machine.NoWatch) }
+	declare := func(m *machine.Machine) { m.Write(machine.Site+"/main.hcl", readmesScroll(t)) }
 	answers := func(m *machine.Machine) { harness.Says(t, m.Page(8080), "Hello from") }
 	buildsLikeABootedHost(t, "", declare, answers, answers)
 }

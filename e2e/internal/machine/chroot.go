@@ -44,6 +44,14 @@ func (m *Machine) LeaveChroot() {
 	m.PowerOn()
 }
 
+// LeaveChrootDegraded is like LeaveChroot, but allows units that fail.
+func (m *Machine) LeaveChrootDegraded() {
+	m.T.Helper()
+	m.builder = nil
+	m.start()
+	m.awaitBoot("running", "degraded")
+}
+
 // runningState prints a builder's name, network parameters, modules, swap space and processes. It omits the parameters that
 // count or follow the machine's traffic, its own processes, and Debian 13's DHCP proxy of netavark, which ends 30 s after the boot.
 const runningState = `hostname
