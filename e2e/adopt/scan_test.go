@@ -94,10 +94,15 @@ func onlyInTheSecretsFile(m *machine.Machine, texts string, secrets ...string) {
 	}
 }
 
-// copySite gives another host the scroll, which then waits for no unit to stay up.
-func copySite(from, to *machine.Machine) {
+// copyScroll gives another host the scroll.
+func copyScroll(from, to *machine.Machine) {
 	to.WantsEffect = true
 	to.CopyTree(from.Inside(machine.Site), machine.Site)
+}
+
+// copySite is like copyScroll, and both hosts then wait for no unit to stay up.
+func copySite(from, to *machine.Machine) {
+	copyScroll(from, to)
 	for _, m := range []*machine.Machine{from, to} {
 		m.Write("/etc/golem/golem.hcl", "policy {\n  stays_up = \"0s\"\n}\n")
 	}
@@ -138,7 +143,7 @@ func TestTheScanOfAServerMakesAFreshHostDoTheSameWork(t *testing.T) {
 	fresh := machine.ServerHost(t)
 	fresh.Sh("echo 0123456789abcdef0123456789abcdef > /etc/machine-id")
 	fstab := fresh.Read("/etc/fstab")
-	copySite(m, fresh)
+	copyScroll(m, fresh)
 	if said := fresh.Apply().Stdout; strings.Contains(said, "can read it in /etc/redis") {
 		t.Errorf("the plan warns of a file that its package closes:\n%s", said)
 	}
@@ -164,6 +169,13 @@ func TestTheScanOfAServerMakesAFreshHostDoTheSameWork(t *testing.T) {
 		if strings.Contains(now, "worker_connections 2048") || m.PID("ticker") != ticker {
 			t.Errorf("the old setting stayed, or ticker was restarted:\n%s", now)
 		}
+	})
+	t.Run("a typo in a scanned setting is undone", func(t *testing.T) {
+		good := m.Read(machine.Site + "/main.hcl")
+		defer m.Write(machine.Site+"/main.hcl", good)
+		m.Write(machine.Site+"/main.hcl", strings.Replace(good, `"allkeys-lru"`, `"allkeys-lur"`, 1))
+		harness.Says(t, m.ApplyFails(3), "rolled back")
+		harness.Says(t, m.Sh("redis-cli -p 6380 --no-auth-warning -a redis-hunter2 config get maxmemory-policy"), "allkeys-lru")
 	})
 	t.Run("a second scan proposes nothing of it again", func(t *testing.T) {
 		if again := m.Golem(0, "adopt", "--scan").Stdout; strings.Contains(again, "\nscroll ") {

@@ -17,6 +17,7 @@ func TestStatusOfALiveHost(t *testing.T) {
 		machine.Rule{Name: "AptIsAskedOnlyIfItsAnswerMayHaveChanged", Test: testWaitingUpgrades},
 		machine.Rule{Name: "APauseStopsUpgradesAndTriesButNoAutomaticRollback", Test: testPausedHost},
 		machine.Rule{Name: "TheManualsCollectorWritesTheMetricsOfItsAlerts", Test: testCollector},
+		machine.Rule{Name: "WithNothingSetAnEditAndALostSiteFailTheStatusAndAPauseKeepsTheEdit", Test: testStatusOfTheReadmesSite},
 		machine.Rule{Name: "WithoutGitOnlyFFOnlyIsRefused", Test: testWithoutGit},
 	)
 }
@@ -103,6 +104,29 @@ func testCollector(t *testing.T, m *machine.Machine) {
 		harness.Says(t, metrics, "# TYPE "+name+" gauge")
 	}
 	m.Sh(harness.Snippet(t, page, "pause"))
+}
+
+func testStatusOfTheReadmesSite(t *testing.T, m *machine.Machine) {
+	m.Write(machine.Site+"/main.hcl", harness.Snippet(t, harness.ReadPage(t, "../../README.md"), "scroll"))
+	m.Apply()
+	m.Golem(0, "status")
+
+	pause, _, _ := strings.Cut(harness.Snippet(t, harness.ReadPage(t, "../../docs/status.md"), "pause"), "\n")
+	m.Sh(pause + "; echo hotfix >/srv/www/index.html")
+	harness.SaysAll(t, m.Golem(3, "status").Stdout, "drift, paused", "file:/srv/www/index.html")
+	golem(m, 4, "apply", machine.Site)
+	harness.Says(t, m.Page(8080), "hotfix")
+	m.Golem(0, "resume")
+	m.Apply()
+	harness.Says(t, m.Page(8080), "Hello from")
+	m.Golem(0, "status")
+
+	// The scroll does not declare this file, so only the check can notice it.
+	m.Write("/etc/nginx/conf.d/by-hand.conf", "deny all;\n")
+	defer m.Must("rm", "/etc/nginx/conf.d/by-hand.conf")
+	m.Must("systemctl", "restart", "nginx")
+	harness.SaysAll(t, m.Golem(3, "status").Stdout, "http://127.0.0.1:8080/", "403")
+	harness.Says(t, m.Golem(0, "status", "--prometheus").Stdout, "golem_ok 0")
 }
 
 func testWithoutGit(t *testing.T, m *machine.Machine) {

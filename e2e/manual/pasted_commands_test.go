@@ -94,7 +94,7 @@ func followJournal(t *testing.T, m *machine.Machine, p *manualPage) {
 	harness.Says(t, m.Sh("age -d -i /etc/golem/key.txt /root/web1.key.age"), key)
 }
 
-// followTry tries the three commands of the page.
+// followTry tries the three commands of the page, and undoes them.
 func followTry(t *testing.T, m *machine.Machine, p *manualPage) {
 	t.Helper()
 	m.Sh("apt-get purge -y --autoremove 'nginx*' >/dev/null; apt-get install -y make sudo >/dev/null")
@@ -103,7 +103,15 @@ func followTry(t *testing.T, m *machine.Machine, p *manualPage) {
 	m.Must("chmod", "755", "/usr/local/bin/curl")
 	paste(m, p.snippet("try"))
 	m.Must("ls", "/usr/local/bin/made", "/usr/local/bin/fetched")
-	m.Is("nginx.service active")
+	harness.Says(t, m.Page(80), "Welcome to nginx")
+
+	paste(m, "for name in try-sh try-apt-get try-make; do golem destroy --name $name; done")
+	harness.Says(t, m.Run("bash", "-c", machine.PageOf(80)).Stderr, "Connection refused")
+	for _, path := range []string{"/usr/local/bin/made", "/usr/local/bin/fetched", "/usr/sbin/nginx"} {
+		if m.Exists(path) {
+			t.Errorf("the destroy left %s", path)
+		}
+	}
 }
 
 func TestNeovimMarksAMistakeWithThePagesSettings(t *testing.T) {

@@ -27,13 +27,38 @@ func TestEachBlockOfTheDeployGuideIsValidWithItsSite(t *testing.T) {
 	}
 }
 
-// declareFromGuide declares the block below a heading of the guide, with the test's repository.
+// declareFromGuide declares the block below a heading of the guide, with the test's repository and no policy.
 func (h *appHost) declareFromGuide(t *testing.T, heading string, siteInputs ...string) {
 	block := regexp.MustCompile("(?s)## " + heading + "\n\n```hcl\n(.*?)```").FindStringSubmatch(harness.ReadPage(t, "../../docs/deploy.md"))[1]
 	h.CopyTree(machine.ModulesDir+"/app", machine.Site+"/modules/app")
 	block = strings.NewReplacer("https://example.org/shop.git", shopRepository, "example.org", "shop.test", "\n}", "\n"+h.guideInputs+"\n}").Replace(block)
-	h.Declare(shortWaits + h.above + block +
+	h.Declare(h.above + block +
 		use(h.Machine, "site", "site", append(siteInputs, `domains = ["shop.test"]`, "app = scroll.shop.site")...))
+}
+
+func TestWithNothingSetTheGuidesBlockForNodeKeepsBadReleasesFromVisitors(t *testing.T) {
+	t.Parallel()
+	h := bootExpress(t)
+	h.Write(shopRepository+"/.npmrc", "offline=true\n")
+	h.declareFromGuide(t, "Node")
+	h.release()
+	h.rule("a release and its rollback lose no request", func(*testing.T) {
+		h.visit(func() {
+			h.release()
+			h.Golem(0, "rollback", "--auto-approve")
+			h.live--
+			h.wantLive()
+		})
+	})
+	for _, c := range []struct{ rule, fault, said string }{
+		{"an error page", "500", "answers with status 500"},
+		{"a crash after the first answer", "late", "planted crash"},
+	} {
+		h.rule(c.rule, func(*testing.T) {
+			h.commit(c.fault)
+			h.failsUnseen(c.said)
+		})
+	}
 }
 
 func TestTheGuidesBlockForPHPInstallsWithComposer(t *testing.T) {

@@ -29,7 +29,7 @@ func (h *appHost) curl(path string, flags ...string) string {
 func TestSocketIOIsReleasedWithAnOpenWebSocket(t *testing.T) {
 	h := bootFromNpm(t, "chat")
 	h.path = "/page"
-	h.above = use(h.Machine, "tls", "site", `domains = ["tls.test"]`, `proxy = "http://127.0.0.1:3000"`, withTLS)
+	h.above = shortWaits + use(h.Machine, "tls", "site", `domains = ["tls.test"]`, `proxy = "http://127.0.0.1:3000"`, withTLS)
 	h.guideInputs = `stop_timeout = "2s"` + "\n" + machine.OneAttempt
 	h.declareFromGuide(t, "Node")
 	h.release()
@@ -71,6 +71,7 @@ func TestViteIsServedAsASinglePageApplication(t *testing.T) {
 		t.Skip("Vite needs a newer Node than Debian 11 has")
 	}
 	h := bootFromNpm(t, "vite")
+	h.above = shortWaits
 	h.commit("")
 	release := func(word string) (script string) {
 		h.guideInputs = `env = { NODE_ENV = "production" }` + "\n" + `build_env = { VITE_WORD = "` + word + `" }`
