@@ -57,7 +57,7 @@ func (n networkManager) undoWrongAddress(m *machine.Machine) {
 	// The check proves that the wrong address was in effect, and then runs a script.
 	declare := func(then string) {
 		check := "until ip address show lan | grep -qF " + wrongAddress + "; do sleep 0.1; done; " + then
-		m.Declare(machine.OneAttempt + fmt.Sprintf("file %q { content = %q }\n%s\ncheck \"command\" { run = [\"sh\", \"-c\", %q] }\n",
+		m.Declare(fmt.Sprintf("file %q { content = %q }\n%s\ncheck \"command\" { run = [\"sh\", \"-c\", %q] }\n",
 			n.file, fmt.Sprintf(n.settings, wrongAddress), n.trigger, check))
 	}
 	m.Write(n.file, fmt.Sprintf(n.settings, machine.HostAddress))
