@@ -44,6 +44,38 @@ func TestThePageOnPatchingWorksAsPasted(t *testing.T) {
 	harness.Says(t, paste(m, p.snippet("data")), "The data is restored")
 	m.Has("forgejo=1")
 	m.Holds("/var/lib/forgejo/schema", "1\n")
+
+	undoBadUpgradeOfASite(t, m)
+}
+
+// sitePackage is a package that configures nginx, and reloads it.
+func sitePackage(version, root string) machine.Package {
+	return machine.Package{
+		Name: "shop", Version: version, Depends: "nginx-light", Postinst: "systemctl reload nginx\n",
+		Files: map[string]string{
+			"/etc/nginx/conf.d/shop.conf": "server { listen 8080; root " + root + "; }\n",
+			"/usr/share/shop/index.html":  "shop " + version + "\n",
+		},
+	}
+}
+
+// undoBadUpgradeOfASite has the page's timer install a valid but wrong configuration of nginx. No policy is set.
+func undoBadUpgradeOfASite(t *testing.T, m *machine.Machine) {
+	t.Helper()
+	m.RepoDrop("forgejo", "2")
+	m.Repo(sitePackage("1", "/usr/share/shop"))
+	m.Must("apt-get", "install", "-qy", "shop")
+	m.Declare(`service "nginx" { state = "running" }
+check "http" { url = "http://127.0.0.1:8080/" }`)
+	m.Apply()
+	m.RepoDrop("shop", "1")
+	m.Repo(sitePackage("2", "/usr/share/shpo"))
+	if m.Run("systemctl", "start", "patch.service").Code == 0 {
+		t.Fatalf("the upgrade to a wrong root succeeded, and nginx answers:\n%s", m.Page(8080))
+	}
+	m.AwaitLog("patch", "404 Not Found", 1)
+	m.Has("shop=1")
+	harness.SaysAll(t, m.Page(8080), "200 OK", "shop 1")
 }
 
 func TestThePagesOnRebootingAndOnANewGolemWorkAsPasted(t *testing.T) {
