@@ -132,6 +132,6 @@ func TestATypoInOneOfThirtyLeavesCostsFewRestarts(t *testing.T) {
 			m.Holds(fmt.Sprintf("%sm%02d.conf", redisDir, i), "maxmemory "+size(map[bool]int{true: 1, false: 2}[i == sick], i)+"\n")
 		}
 		wantMemory(m, 1000*round+200+leaves-1, "after the search")
-		t.Log(strings.Count(m.Read("/run/starts"), "\n"), "starts", said[strings.Index(said, "Plan:"):])
+		t.Log(strings.Count(m.Read("/run/starts"), "\n"), "starts")
 	}
 }

@@ -111,7 +111,7 @@ func (Reconciler) Fire(ctx context.Context, w *port.World, g *scrolls.Glyph, res
 	if err := systemd.RereadFiles(ctx, w, u); err != nil {
 		return false, err
 	}
-	if u.Active == "failed" {
+	if action != "reload" && u.NearsStartLimit() {
 		if err := systemd.System.ResetFailed(ctx, w, u.ID); err != nil {
 			return false, err
 		}

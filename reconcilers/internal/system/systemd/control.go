@@ -44,7 +44,7 @@ func Start(ctx context.Context, w *port.World, id string) error {
 	if err != nil || u.Running() {
 		return err
 	}
-	if u.Active == "failed" || u.Loops() {
+	if u.NearsStartLimit() {
 		if err := System.ResetFailed(ctx, w, id); err != nil {
 			return err
 		}

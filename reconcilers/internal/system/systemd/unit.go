@@ -147,6 +147,10 @@ func (u *Unit) FromScript() bool { return strings.HasPrefix(u.Source, "/etc/init
 // Loops reports whether the unit has exited and is waiting for an automatic restart.
 func (u *Unit) Loops() bool { return u.Sub == AutoRestart }
 
+// NearsStartLimit reports whether the unit has failed lately, so that systemd may refuse a start whatever the unit's files say.
+// That holds even if one of systemd's own restarts has succeeded.
+func (u *Unit) NearsStartLimit() bool { return u.Active == "failed" || u.Loops() || u.Restarts > 0 }
+
 const AutoRestart = "auto-restart"
 
 // maxAsked limits the number of units in one call of systemctl.
