@@ -28,6 +28,7 @@ func allParts(golem string) []part {
 		{"undo-look", hasNoWatch(func() (string, error) { return undoLookTable(golem) })},
 		{"services", servicesTable},
 		{"sites", sitesTable},
+		{"checked", checkedTable},
 		{"server", serverTable},
 		{"modules", hasNoWatch(modulesTable)},
 		{"destroy", destroyTable},

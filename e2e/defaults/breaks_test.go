@@ -19,6 +19,7 @@ func TestTheLeafAtFaultIsUndoneAndABreakIsRemembered(t *testing.T) {
 		machine.Rule{Name: "TheOnlyLeafThatChangedIsUndoneForAnotherScrollsCheck", Test: testOnlyLeaf},
 		machine.Rule{Name: "AnIdleApplyAndStatusFailWhileABreakLasts", Test: testRememberedBreak},
 		machine.Rule{Name: "ABreakBlocksNoLaterScroll", Test: testBreakAndSeveralScrolls},
+		machine.Rule{Name: "ABreakIsRememberedOverSSHUntilItsRollback", Test: testBreakOverSSH},
 	)
 }
 
@@ -95,4 +96,23 @@ func testBreakAndSeveralScrolls(t *testing.T, m *machine.Machine) {
 	apply(0, "/srv/www", "2")
 	wantAnswer(m, 8080, "after the correction")
 	m.Golem(0, "status")
+}
+
+func testBreakOverSSH(t *testing.T, m *machine.Machine) {
+	m.Sh("mkdir -p /root/.ssh; cd /root/.ssh; ssh-keygen -q -t ed25519 -N '' -f id_ed25519; cp id_ed25519.pub authorized_keys\n" +
+		"echo 'StrictHostKeyChecking no' >config; systemctl start ssh")
+	golem := func(code int, args ...string) string {
+		return m.Golem(code, append([]string{"--on", "root@127.0.0.1"}, args...)...).Stdout
+	}
+	apply := func(code int, root, motd string) string {
+		m.Declare(leaf("site", site(root)) + leaf("motd", file("/etc/motd", motd)) + leaf("probe", file("/etc/probe", ""), checkPort(8080)))
+		return golem(code, "apply", "--auto-approve", machine.Site)
+	}
+	apply(0, "/srv/www", "1")
+	apply(3, "/srv/ww", "2")
+	harness.SaysAll(t, apply(3, "/srv/ww", "2"), "broke scroll web, leaf probe", "golem rollback")
+	harness.Says(t, golem(3, "status"), "broke scroll web, leaf probe")
+	golem(0, "rollback", "--auto-approve", "--name", "web")
+	wantAnswer(m, 8080, "after the rollback")
+	golem(0, "status")
 }

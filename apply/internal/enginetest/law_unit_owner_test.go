@@ -27,8 +27,11 @@ type sharingLeaf struct {
 	HasCheck bool   // the leaf asks the unit that it declares
 }
 
-// A unit runs with the content "wrong", and only a check notices that.
-var sickContents = []string{"fails", "wrong", "dies", "ends"}
+var (
+	fatalContents = []string{"fails", "dies", "ends"}
+	// A unit runs with the content "wrong", and only a check notices that.
+	sickContents = slices.Insert(slices.Clone(fatalContents), 1, "wrong")
+)
 
 func (l sharingLeaf) isSick() bool { return l.Writes != "" && slices.Contains(sickContents, l.Content) }
 
@@ -283,7 +286,9 @@ func (c sharingRelease) applyAfter(t applytest.Cleaner, first cut, met *cutSitua
 	if c.sickLeaves() == 0 {
 		h.wantInEffect(when)
 	}
-	if c.sickLeaves() <= 1 && !c.mayBlameAnother() {
+	// A kill between a trigger that has passed and its check leaves a proven change, whose break is remembered.
+	isProvenButWrong := first.How == "kill" && len(r.Broken) > 0 && r.Partial()
+	if c.sickLeaves() <= 1 && !c.mayBlameAnother() && !isProvenButWrong {
 		h.wantRunning(when)
 		for i, l := range c.Leaves {
 			if has := h.setting(l.Writes, fmt.Sprint("w", i)); l.Writes != "" && (has == l.Content) == l.isSick() {

@@ -118,8 +118,8 @@ func TestARemovalInTheCleanupHasItsTriggerInThePlan(t *testing.T) {
 	h.wantLoads(h.apply(declarer("a", "a", "restart_on")), "a: 1 starts, 0 reloads")
 }
 
-func TestAFailedSharedActionIsRepeatedOneLeafAtATime(t *testing.T) {
-	for _, sickness := range sickContents {
+func TestAFailedSharedActionFailsOnlyItsSickLeaf(t *testing.T) {
+	for _, sickness := range fatalContents {
 		h := newReaderHost(t, "")
 		h.apply(siteLeaves("restart_on", "1", "1", "1")...)
 		r := h.apply(siteLeaves("restart_on", "2", sickness, "2")...)
