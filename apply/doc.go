@@ -9,7 +9,8 @@
 //   - Light leaves share their watch: executor.schedule (open_leaves.go) hands them to the scheduler (scheduler.go).
 //   - Leaves that write files for one unit share its reload or restart in a leafGroup (leaf_group.go).
 //   - A failed leaf is undone in executor.undoFailedLeaf (leaf_undo.go).
-//   - A trigger's failure is charged to the leaves that fired it by a faultSearch (fault_search.go).
+//   - A faultSearch (fault_search.go) finds the change behind a failed trigger (trigger_fault.go) or a worse host (worse_fault.go).
+//   - The journal remembers an earlier run's unproven changes (unproven.go), and the checks that it broke (breaks.go).
 //
 // Four types share the work:
 //
