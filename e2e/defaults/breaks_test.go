@@ -18,8 +18,8 @@ func TestTheLeafAtFaultIsUndoneAndABreakIsRemembered(t *testing.T) {
 		machine.Rule{Name: "TheLeafWhoseFileATestNamesIsUndone", Test: testNamedFile},
 		machine.Rule{Name: "TheOnlyLeafThatChangedIsUndoneForAnotherScrollsCheck", Test: testOnlyLeaf},
 		machine.Rule{Name: "AnIdleApplyAndStatusFailWhileABreakLasts", Test: testRememberedBreak},
-		machine.Rule{Name: "ABreakBlocksNoLaterScroll", Test: testBreakAndSeveralScrolls},
 		machine.Rule{Name: "ABreakIsRememberedOverSSHUntilItsRollback", Test: testBreakOverSSH},
+		machine.Rule{Name: "ABreakBlocksNoLaterScroll", Test: testBreakAndSeveralScrolls},
 	)
 }
 
