@@ -9,6 +9,7 @@ HOSTS   ?= linux/amd64 linux/arm64
 GOLANGCI := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 GOFUMPT  := mvdan.cc/gofumpt@v0.12.0
 ACTIONS  := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+DEADCODE := golang.org/x/tools/cmd/deadcode@v0.54.0
 VULN     := golang.org/x/vuln/cmd/govulncheck@v1.9.0
 
 # No C compiler is needed, and a checkout that belongs to somebody else still builds. All targets, and the tests that call go,
@@ -19,7 +20,7 @@ export GOFLAGS := $(GOFLAGS) -trimpath -buildvcs=false $(if $(DEBUG),,-gcflags=a
 ROOMY := -toolexec="env GOGC=400 GOMEMLIMIT=2GiB"
 
 .DEFAULT_GOAL := build
-.PHONY: help build build-hosts cross try test test-hosts test-rhel times cover race e2e lint fmt fuzz bench bench-parts soak search mutants release-test check vuln tools clean install uninstall deb rpm release workflows shellcheck site pictures
+.PHONY: help build build-hosts cross try test test-hosts test-rhel times cover race e2e lint fmt fuzz bench bench-parts soak search mutants release-test check vuln tools clean install uninstall deb rpm release workflows shellcheck deadcode site pictures
 
 define VARIABLES
 
@@ -144,7 +145,10 @@ shellcheck: ## check the modules' scripts; on Debian or Ubuntu, it fetches shell
 	@.ci/shellcheck --severity=warning $(filter-out $(LOOSE_SCRIPTS),$(wildcard commands/internal/modules/*/*.sh commands/internal/sandbox/*.sh))
 	@.ci/shellcheck --severity=warning --exclude=SC2046,SC2125,SC2154,SC2174,SC2254 $(LOOSE_SCRIPTS)
 
-lint: cross workflows shellcheck ## other systems, the workflows, the modules' scripts, golangci-lint with .golangci.yml, and gofumpt's layout
+deadcode: ## list the functions that neither golem nor a test can reach, and fail if there is one
+	@dead=$$($(GO) run $(DEADCODE) -test ./...) && test -z "$$dead" || { echo "$$dead"; exit 1; }
+
+lint: cross workflows shellcheck deadcode ## other systems, the workflows, the modules' scripts, dead code, golangci-lint with .golangci.yml, and gofumpt's layout
 	$(GO) run $(GOLANGCI) run ./...
 	@left=$$($(GO) run $(GOFUMPT) -l .); test -z "$$left" || { echo "make fmt would change:"; echo "$$left"; exit 1; }
 

@@ -57,9 +57,6 @@ type Options struct {
 	Loaded func(*scrolls.Scroll)
 	Run    state.Run // the golem subcommand, user and scroll source to record in the journal
 	Now    func() time.Time
-
-	// Deprecated: use NoObserve.
-	Blind bool
 }
 
 func (o *Options) clock() func() time.Time {

@@ -287,11 +287,6 @@ func (e *emitter) listen(watch func(Activity)) (end func()) {
 	}
 }
 
-// Doing is the former name of Activity.
-//
-// Deprecated: use Activity.
-type Doing = Activity
-
 // These functions hide secrets. Every message passes through one of them before it reaches a listener or the history.
 
 func (ev *Event) redact(s *scrolls.Secrets) {

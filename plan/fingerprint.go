@@ -16,13 +16,7 @@ import (
 )
 
 // A Fingerprint holds hashes of one turn's inputs and actions. Comparing fingerprints detects a stale saved plan.
-type Fingerprint = Print
-
-// Print is the former name of Fingerprint. The struct is still declared under this name, because apidiff would report
-// renaming it as an incompatible change to apply.Saved.
-//
-// Deprecated: use Fingerprint.
-type Print struct {
+type Fingerprint struct {
 	Leaf   string `json:"leaf"`
 	What   string `json:"what"`   // label for messages: the keys, or the resource if there are none
 	Name   string `json:"name"`   // the key of the journal record

@@ -36,11 +36,6 @@ type Input struct {
 	NoObserve bool    // do not look for drift (--no-observe)
 	Choice    *Choice // the selected part of the scroll; nil selects everything
 	Back      *Back   // the target of a rollback; nil for any other run
-
-	// Deprecated: use NoObserve.
-	Blind bool
-	// Deprecated: Destroy has no effect. A nil Scroll plans a destroy.
-	Destroy bool
 }
 
 // Back is the target of a rollback.
@@ -90,7 +85,6 @@ type planner struct {
 
 // Make computes a plan. Glyphs that cannot be applied on this host are reported as diagnostics in the error.
 func Make(in Input) (*Plan, error) {
-	in.NoObserve = in.NoObserve || in.Blind
 	if in.Context == nil {
 		in.Context = context.Background()
 	}

@@ -23,7 +23,6 @@ import (
 	"golem/reconcilers/git"
 	"golem/reconcilers/host"
 	"golem/reconcilers/hostname"
-	"golem/reconcilers/internal/checkpoint"
 	"golem/reconcilers/internal/installed"
 	"golem/reconcilers/internal/kinds/compose"
 	"golem/reconcilers/internal/kinds/databases"
@@ -35,6 +34,7 @@ import (
 	"golem/reconcilers/locales"
 	"golem/reconcilers/mounts"
 	"golem/reconcilers/packages"
+	"golem/reconcilers/packages/upgrade"
 	"golem/reconcilers/paths"
 	"golem/reconcilers/port"
 	"golem/reconcilers/processes"
@@ -49,7 +49,7 @@ var list = []port.Reconciler{
 	paths.Reconciler{},
 	trees.Reconciler{},
 	packages.Reconciler{},
-	packages.UpgradeReconciler.(checkpoint.StoreUser).WithStore(CheckpointsIn),
+	upgrade.Reconciler{}.WithStore(CheckpointsIn),
 	repository.Reconciler,
 	dnf.Reconciler{},
 	units.Reconciler{},
@@ -93,7 +93,7 @@ var (
 func init() {
 	installed.Use(list)
 	changeset.Use(map[string]changeset.Lister{port.PackageSort: packages.ChangeSets, command.Sort: command.ChangeSets})
-	byName[packages.UpgradeKind.Name] = packages.UpgradeKind
+	byName[upgrade.Kind.Name] = &upgrade.Kind
 	for _, rec := range list {
 		Reconcilers[rec.Sort()] = rec
 		for _, kind := range rec.Kinds() {

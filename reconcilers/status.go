@@ -9,7 +9,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/systemd"
-	"golem/reconcilers/packages"
+	"golem/reconcilers/packages/upgrade"
 	"golem/reconcilers/port"
 	"golem/reconcilers/processes"
 	"golem/state"
@@ -45,4 +45,4 @@ func UnitOwners(ctx context.Context, h *host.Host, applied []state.Applied) (map
 }
 
 // UpgradesKey returns a cache key for the result of WaitingUpgrades, or "" if the result cannot be cached safely.
-func UpgradesKey(w *port.World) (key string, hasApt bool) { return packages.UpgradesKey(w) }
+func UpgradesKey(w *port.World) (key string, hasApt bool) { return upgrade.WaitingKey(w) }

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"golem/reconcilers/packages"
+	"golem/reconcilers/packages/upgrade"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -14,38 +14,38 @@ import (
 
 type (
 	// An UpgradeWish holds the command-line options of an upgrade or its rollback.
-	UpgradeWish = packages.UpgradeWish
+	UpgradeWish = upgrade.Wish
 	// An UpgradeRecord is the journal's record of an upgrade or its rollback.
-	UpgradeRecord = packages.UpgradeRecord
+	UpgradeRecord = upgrade.Record
 	// An UpgradeBlock keeps unattended upgrades from installing versions that were rolled back.
-	UpgradeBlock = packages.UpgradeBlock
+	UpgradeBlock = upgrade.Block
 )
 
 // UpgradeScroll returns a synthetic scroll that performs the requested upgrade when it is applied.
 func UpgradeScroll(wish UpgradeWish, policy scrolls.Policy) *scrolls.Scroll {
-	return packages.UpgradeScroll(wish, policy)
+	return upgrade.Scroll(wish, policy)
 }
 
 // WithUpgradeBlocks attaches the package versions that were once rolled back to an upgrade's scroll. If enforce is
 // true, the upgrade skips those versions.
 func WithUpgradeBlocks(s *scrolls.Scroll, blocks []UpgradeBlock, enforce bool) (*scrolls.Scroll, error) {
-	return packages.WithUpgradeBlocks(s, blocks, enforce)
+	return upgrade.WithBlocks(s, blocks, enforce)
 }
 
 // WaitingUpgrades counts the packages that golem upgrade would upgrade with the present lists, and those that it would keep back.
-func WaitingUpgrades(ctx context.Context, w *port.World, blocks []UpgradeBlock) (packages.UpgradeCounts, error) {
-	return packages.WaitingUpgrades(ctx, w, blocks)
+func WaitingUpgrades(ctx context.Context, w *port.World, blocks []UpgradeBlock) (upgrade.Waiting, error) {
+	return upgrade.CountWaiting(ctx, w, blocks)
 }
 
 // Upgrades returns the upgrades that can be rolled back, oldest first.
-func Upgrades(snap *state.Snapshot) ([]UpgradeRecord, error) { return packages.Upgrades(snap.Ledger) }
+func Upgrades(snap *state.Snapshot) ([]UpgradeRecord, error) { return upgrade.InLedger(snap.Ledger) }
 
 // ReadUpgrade decodes the step of an upgrade or its rollback. It returns nil for other steps, and for pruned ones.
 func ReadUpgrade(s *state.Step) (*UpgradeRecord, error) {
 	if s == nil || s.Sort != port.UpgradeSort || len(s.Inverse) == 0 {
 		return nil, nil
 	}
-	r, err := packages.UpgradeOf(s)
+	r, err := upgrade.RecordOf(s)
 	if err != nil {
 		return nil, fmt.Errorf("step %d: %w", s.ID, err)
 	}
@@ -78,5 +78,5 @@ func WhyItStays(s *state.Step) error {
 
 // WarnOfUpgrade returns a warning if the versions of a rolled-back upgrade may be installed again, and "" otherwise.
 func WarnOfUpgrade(ctx context.Context, w *port.World, r UpgradeRecord) (string, error) {
-	return packages.WarnOfUpgrade(ctx, w, r)
+	return upgrade.Warn(ctx, w, r)
 }

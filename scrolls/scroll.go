@@ -104,14 +104,6 @@ type Glyph struct {
 	attrRanges []attrRange
 }
 
-// A FileRef describes a local file that an attribute names. Attrs stores it as a map[string]any with the keys "path"
-// (as written), "sha256" (hex) and "size".
-type FileRef struct {
-	Path   string
-	SHA256 string
-	Size   int64
-}
-
 // A Leaf is a scroll that contains glyphs instead of other scrolls. Each leaf succeeds or fails on its own.
 type Leaf struct {
 	// Path is the labels of the scroll blocks from the root down to the leaf, joined with "/". If the root itself is

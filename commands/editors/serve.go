@@ -40,10 +40,6 @@ type Golem struct {
 	Explains func(word string) bool
 	// Settings is the path of the host's settings file, which is not validated as a scroll.
 	Settings string
-	// Load loads a scroll as golem validate does.
-	//
-	// Deprecated: it sees only the texts on the disk. Set LoadOpen.
-	Load func(ctx context.Context, scroll string) error
 	// LoadOpen loads a scroll as golem validate does. texts holds the content of the open files, by path.
 	LoadOpen func(ctx context.Context, scroll string, texts map[string]string) error
 }
@@ -61,9 +57,6 @@ type server struct {
 
 // Serve runs the language server until the editor sends "exit" or disconnects, or ctx is cancelled.
 func Serve(ctx context.Context, in io.Reader, out io.WriteCloser, golem Golem) error {
-	if golem.LoadOpen == nil {
-		golem.LoadOpen = func(ctx context.Context, scroll string, _ map[string]string) error { return golem.Load(ctx, scroll) }
-	}
 	e := &server{Golem: golem, schema: scrollSchema(golem), functions: functionSignatures(), openFiles: map[string]string{}, uris: map[string]string{}}
 	s := jrpc2.NewServer(e.handlers(), &jrpc2.ServerOptions{AllowPush: true, Concurrency: 1, NewContext: func() context.Context { return ctx }})
 	s.Start(connect(in, out))

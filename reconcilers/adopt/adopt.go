@@ -46,9 +46,6 @@ func (a *Adopted) Text() []byte {
 
 var doubledSigns = pattern.Of(`([$%]{2,})\{`)
 
-// Key returns the glyph's unique identifier, like "user:ada".
-func (a *Adopted) Key() scrolls.Key { return a.Kind.KeyOf(a.Attrs) }
-
 // Adopt returns a glyph that declares an existing resource in its current state. The id is either the resource's name on
 // the host, like "ada", or a glyph key, like "user:ada".
 func Adopt(ctx context.Context, w *port.World, kind, id string) (adopted *Adopted, err error) {

@@ -29,51 +29,6 @@ type Part struct {
 	Proposals []Proposal
 }
 
-// Scanned is the result of Scan.
-type Scanned struct {
-	Parts []Part
-	// Notes describes the manual changes that the scan found, but does not suggest declaring.
-	Notes []string
-}
-
-// Scan lists the manual changes on a Debian host, grouped by kind. It omits resources that the applied scrolls manage.
-func Scan(ctx context.Context, w *port.World, applied []state.Applied) (*Scanned, error) {
-	s, parts, err := scan(ctx, w, applied, Scope{})
-	if err != nil {
-		return nil, err
-	}
-	for i := range parts {
-		parts[i].Proposals = slices.DeleteFunc(parts[i].Proposals, func(p Proposal) bool { return s.managed.has(p.Kind, p.ID) || s.withholds(p) })
-	}
-	for _, p := range s.removed {
-		s.remark("%s of %s was removed by hand", host.Quoted(p), s.conffiles[p].owner)
-	}
-	for _, p := range s.unexplored {
-		s.remarkOnUnexplored(p)
-	}
-	s.remarkOnSkipped()
-	return &Scanned{parts, s.remarks}, nil
-}
-
-// withholds reports whether a file's content must not be printed, because it may be secret or is too large. If so, it adds
-// a remark for the user.
-func (s *scanner) withholds(p Proposal) bool {
-	if p.Kind != "file" || host.Beneath(p.ID, crontabDir) {
-		return false
-	}
-	switch n, err := s.w.Look(p.ID); {
-	case err != nil:
-		s.remark("%v", err)
-	case !n.WorldReadable():
-		s.remark("%s (%s): not everybody may read it, so its bytes are not printed", host.Quoted(p.ID), p.Why)
-	case n.Size > maxPrinted:
-		s.remark("%s (%s): its %s are too many for a scroll", host.Quoted(p.ID), p.Why, port.BytesText(n.Size))
-	default:
-		return false
-	}
-	return true
-}
-
 // scan returns every difference from the host's packages, including resources that golem manages.
 func scan(ctx context.Context, w *port.World, applied []state.Applied, scope Scope) (*scanner, []Part, error) {
 	if !w.Host.Booted || !w.Host.Systemd() {

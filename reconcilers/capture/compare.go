@@ -33,7 +33,7 @@ type comparison struct {
 
 	// earlier holds, by path, the changes that the command's earlier runs made.
 	earlier map[string]*changeset.Path
-	found   map[string]*Path
+	found   map[string]*changeset.Path
 	order   []string
 	// kept maps the inode of each unchanged file with hard links to one of its paths.
 	kept map[inode]string
@@ -48,9 +48,9 @@ type comparison struct {
 }
 
 func newComparison(ctx context.Context, h *host.Host, out *Outcome, opts Options) *comparison {
-	c := &comparison{ctx: ctx, h: h, opts: opts, out: out, dirs: h.NewDirs(), found: map[string]*Path{}, kept: map[inode]string{}, lost: map[string]int{}}
+	c := &comparison{ctx: ctx, h: h, opts: opts, out: out, dirs: h.NewDirs(), found: map[string]*changeset.Path{}, kept: map[inode]string{}, lost: map[string]int{}}
 	c.shown, c.byHook = map[inode]inode{}, map[string]bool{}
-	c.earlier = changeset.Index(Set(opts.Replaces))
+	c.earlier = changeset.Index(opts.Replaces)
 	for i, view := range out.cage.views {
 		c.view, c.upper = append(c.view, view.NewDirs()), append(c.upper, out.cage.uppers[i].NewDirs())
 	}
@@ -162,7 +162,7 @@ func (c *comparison) path(i int, rel string, whole bool, in *tree) error {
 	}
 	isFileOrLink := after.Type != host.Dir && after.Type != host.Absent && after.Type != host.Special
 	if !changed && isFileOrLink {
-		c.out.Rewritten = append(c.out.Rewritten, Path{Path: host.Bytes(at), Before: before, After: before, Temp: swap.TempName()})
+		c.out.Rewritten = append(c.out.Rewritten, changeset.Path{Path: host.Bytes(at), Before: before, After: before, Temp: swap.TempName()})
 	}
 	if changed {
 		if err := c.add(i, rel, at, before, after, in); err != nil {
@@ -277,7 +277,7 @@ func (c *comparison) add(i int, rel, at string, before, after host.Node, in *tre
 			return err
 		}
 	}
-	p := &Path{Path: host.Bytes(at), Before: before, After: after, Temp: swap.TempName(), Staged: staged{in: in}}
+	p := &changeset.Path{Path: host.Bytes(at), Before: before, After: after, Temp: swap.TempName(), Staged: staged{in: in}}
 	if view := c.out.cage.views[i]; after.Type == host.File {
 		p.After.Src = func() (io.ReadCloser, error) { return view.OpenAt(rel) }
 		if before.Type != host.File || before.Hash != after.Hash {
@@ -339,7 +339,7 @@ func (c *comparison) finish() error {
 	if err := c.names(); err != nil {
 		return err
 	}
-	c.out.Paths = make([]Path, len(c.order))
+	c.out.Paths = make([]changeset.Path, len(c.order))
 	for i, at := range c.order {
 		c.out.Paths[i] = *c.found[at]
 	}
@@ -353,7 +353,7 @@ func (c *comparison) finish() error {
 	}
 	c.out.Held, c.out.ByHooks = c.out.Paths, c.hookPaths()
 	if len(c.opts.Replaces) > 0 {
-		c.out.Held = PathsOf(changeset.Compose(c.h, c.opts.Blobs, Set(c.opts.Replaces), Set(c.out.Paths)))
+		c.out.Held = changeset.Compose(c.h, c.opts.Blobs, c.opts.Replaces, c.out.Paths)
 	}
 	return nil
 }

@@ -8,6 +8,8 @@ import (
 
 	"golem/e2e/steady"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/undo/changeset"
+	"golem/reconcilers/port"
 )
 
 // exact runs a script directly and through a capture, undoes it, does it again, and undoes that.
@@ -33,9 +35,11 @@ func (b *bench) exact(t *testing.T, fatalf func(format string, args ...any), fir
 		fatalf("captured, it came to\n%s\nand run directly to\n%s", got, want)
 	}
 
-	back, err := Back(b.h, b.store, paths)
+	w := port.NewWorld(b.h, b.store)
+	defer w.Close()
+	back, err := changeset.Plan(w, paths, changeset.Rules{})
 	must(t, err)
-	list, err := KeepBack(b.w, b.store, back)
+	list, err := changeset.KeepBack(b.w, b.store, back)
 	must(t, errors.Join(err, back.Put(context.Background(), b.h, b.store, b.keeper(), b.w.Around)))
 	if now := b.print(t); now != before {
 		fatalf("given back, it is\n%s\nand was\n%s", now, before)
@@ -52,21 +56,23 @@ func (b *bench) exact(t *testing.T, fatalf func(format string, args ...any), fir
 	}
 }
 
-func (b *bench) undo(paths []Path) error {
-	return Undo(context.Background(), b.h, b.store, b.keeper(), b.w.Around, paths)
+func (b *bench) undo(paths []changeset.Path) error {
+	w := port.NewWorld(b.h, b.store)
+	defer w.Close()
+	return changeset.Undo(context.Background(), w, b.keeper(), paths, changeset.Rules{Around: b.w.Around})
 }
 
 // journaled returns paths as a later run reads them from the journal.
-func (b *bench) journaled(t *testing.T, paths []Path) []Path {
+func (b *bench) journaled(t *testing.T, paths []changeset.Path) []changeset.Path {
 	t.Helper()
-	list, err := Record(b.store, paths)
+	list, err := changeset.Record(b.store, paths)
 	must(t, err)
 	return b.reopened(t, list)
 }
 
-func (b *bench) reopened(t *testing.T, list List) []Path {
+func (b *bench) reopened(t *testing.T, list changeset.List) []changeset.Path {
 	t.Helper()
-	var read List
+	var read changeset.List
 	must(t, errors.Join(json.Unmarshal(host.Encode(list), &read), read.Open(b.store)))
 	return read.Paths
 }

@@ -66,7 +66,7 @@ func (c *comparison) identify(i int, rel string, n *host.Node) {
 
 // keepTogether preserves the hard link between two changed paths. A new directory is normally moved to the host with one
 // rename. If it holds only one of the two paths, it is marked to be applied file by file instead.
-func (c *comparison) keepTogether(p, first *Path) {
+func (c *comparison) keepTogether(p, first *changeset.Path) {
 	if first != nil && stagedAt(first).in == stagedAt(p).in {
 		return
 	}
@@ -78,7 +78,7 @@ func (c *comparison) keepTogether(p, first *Path) {
 
 // isSame reports whether the two paths were already hard links to one file before the command, and p's content is unchanged.
 // No new link is needed then.
-func (c *comparison) isSame(first string, p *Path) bool {
+func (c *comparison) isSame(first string, p *changeset.Path) bool {
 	leader := c.found[first]
 	wasLinked := leader != nil && hasHardLinks(p.Before) && inodeOf(leader.Before) == inodeOf(p.Before)
 	return wasLinked && p.Before.Type == p.After.Type && p.Before.Hash == p.After.Hash

@@ -21,6 +21,7 @@ import (
 
 	"golem/e2e/steady"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/undo/changeset"
 	"golem/reconcilers/internal/undo/watch"
 	"golem/reconcilers/port"
 	"golem/reconcilers/suite"
@@ -315,7 +316,7 @@ func TestApplyingSandboxedChangesCanBeInterruptedAnywhereAndUndone(t *testing.T)
 	for i := range out.Paths {
 		out.Paths[i].Take, out.Paths[i].Staged = "", nil // so that one capture can be put in place many times
 	}
-	var journal []Path
+	var journal []changeset.Path
 	must(t, json.Unmarshal(host.Encode(out.Paths), &journal))
 	attempt := func(end int) (calls int, err error) {
 		b.h.Fault = func(string, string) error {
@@ -334,7 +335,7 @@ func TestApplyingSandboxedChangesCanBeInterruptedAnywhereAndUndone(t *testing.T)
 			}
 			return nil
 		}
-		err = Undo(context.Background(), b.h, b.store, b.keeper(), b.w.Around, journal)
+		err = b.undo(journal)
 		return calls, err
 	}
 	const never = 1 << 30
@@ -367,7 +368,7 @@ func TestLawTheSameChangesAreRecordedWithAndWithoutASandbox(t *testing.T) {
 	b := newBench(t)
 	b.h.Running = filepath.Join(t.TempDir(), "running")
 	must(t, CanWatch(b.h))
-	spell := func(paths []Path) []string {
+	spell := func(paths []changeset.Path) []string {
 		var all []string
 		for _, p := range paths {
 			all = append(all, fmt.Sprintf("%q %s → %s\n", p.Path, p.Before.Print(), p.After.Print()))

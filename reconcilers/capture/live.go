@@ -189,7 +189,7 @@ func ReadLive(ctx context.Context, h *host.Host, log string, before *Baseline) (
 		return nil, err
 	}
 	out.Paths, out.Began = withoutData(out.Paths), recorded.Began
-	changeset.Sort(Set(out.Paths))
+	changeset.Sort(out.Paths)
 	selinux.Note(h, out.correctLabels(h, h)) // the changes must be recorded in any case
 	out.Held = out.Paths
 	return out, markPackages(out.Paths, out.Versions, h)
@@ -208,7 +208,7 @@ func (o *Outcome) addSignals(pids []int, before, now *Baseline) {
 
 // netChanges merges a command's logged changes into one change per path. A path is logged several times so that lines which
 // another process wrote between the command's writes are not attributed to the command.
-func netChanges(h *host.Host, turns []watch.Change) []Path {
+func netChanges(h *host.Host, turns []watch.Change) []changeset.Path {
 	net := map[string][]changeset.Path{}
 	for _, c := range turns {
 		turn := changeset.Path{Path: host.Bytes(c.Path), Before: c.Before, After: c.After}
@@ -219,17 +219,17 @@ func netChanges(h *host.Host, turns []watch.Change) []Path {
 		}
 	}
 	all := slices.Concat(slices.Collect(maps.Values(net))...)
-	return PathsOf(slices.DeleteFunc(all, func(p changeset.Path) bool { return host.Untouched(p.Before, p.After) }))
+	return slices.DeleteFunc(all, func(p changeset.Path) bool { return host.Untouched(p.Before, p.After) })
 }
 
 // withoutData drops files that the command changed but did not create, if they are inside a directory that it did create.
 // A service must have written them while the command ran, so an undo has no earlier version to restore.
-func withoutData(paths []Path) []Path {
+func withoutData(paths []changeset.Path) []changeset.Path {
 	made := map[string]bool{}
 	for _, p := range paths {
 		made[string(p.Path)] = p.Before.Type == host.Absent && p.After.Type == host.Dir
 	}
-	return slices.DeleteFunc(paths, func(p Path) bool {
+	return slices.DeleteFunc(paths, func(p changeset.Path) bool {
 		return p.Before.Type != host.Absent && slices.ContainsFunc(host.Ancestors(string(p.Path)), func(dir string) bool { return made[dir] })
 	})
 }
@@ -245,10 +245,10 @@ func (b *Baseline) units() hostUnits {
 // addUnseen adds the changes that systemd made on the command's behalf: unit links, the files in helperPaths, and the
 // directories of newly started services.
 func (o *Outcome) addUnseen(h *host.Host, before, now *Baseline) error {
-	seen, unseen := changeset.Index(Set(o.Paths)), map[string]*Path{}
-	side := func(at string) *Path {
+	seen, unseen := changeset.Index(o.Paths), map[string]*changeset.Path{}
+	side := func(at string) *changeset.Path {
 		if unseen[at] == nil {
-			unseen[at] = &Path{Path: host.Bytes(at), Before: host.Nothing(), After: host.Nothing(), Temp: swap.TempName()}
+			unseen[at] = &changeset.Path{Path: host.Bytes(at), Before: host.Nothing(), After: host.Nothing(), Temp: swap.TempName()}
 		}
 		return unseen[at]
 	}
@@ -264,7 +264,7 @@ func (o *Outcome) addUnseen(h *host.Host, before, now *Baseline) error {
 	for _, file := range before.Helpers {
 		at := string(file.Path)
 		original, restorable := file.original()
-		switch own := slices.IndexFunc(o.Paths, func(p Path) bool { return p.Path == file.Path }); {
+		switch own := slices.IndexFunc(o.Paths, func(p changeset.Path) bool { return p.Path == file.Path }); {
 		case restorable && own < 0:
 			side(at).Before = original
 		case restorable && !o.Paths[own].Before.SameContent(original): // a systemd daemon wrote it before the command did
@@ -297,12 +297,6 @@ func (o *Outcome) addUnseen(h *host.Host, before, now *Baseline) error {
 		}
 	}
 	return nil
-}
-
-// HasLog reports whether the log file in which RunLive records a command's changes exists.
-func HasLog(log string) bool {
-	_, err := os.Lstat(log)
-	return !errors.Is(err, os.ErrNotExist)
 }
 
 // RemoveLog removes the file in which RunLive logged a command's changes. Call it once the journal has those changes.

@@ -58,7 +58,7 @@ func (c *comparison) findPackages() error {
 }
 
 // markPackages sets each path's Package to the changed package that ships it, or shipped it before.
-func markPackages(paths []Path, changes []PackageChange, hosts ...*host.Host) error {
+func markPackages(paths []changeset.Path, changes []PackageChange, hosts ...*host.Host) error {
 	names := []string{}
 	for _, change := range changes {
 		names = append(names, change.Name)
@@ -136,9 +136,9 @@ func (o *Outcome) WriteLogs(h *host.Host) error {
 // holdPackages takes the locks of dpkg or rpm, if the command changed its database.
 func (o *Outcome) holdPackages(ctx context.Context, h *host.Host) error {
 	lock := dpkg.Lock
-	if changeset.ChangesRPM(h, Set(o.Paths)) {
+	if changeset.ChangesRPM(h, o.Paths) {
 		lock = rpm.Lock
-	} else if !slices.ContainsFunc(o.Paths, func(p Path) bool { return changeset.Within(string(p.Path), dpkg.Dir) }) {
+	} else if !slices.ContainsFunc(o.Paths, func(p changeset.Path) bool { return changeset.Within(string(p.Path), dpkg.Dir) }) {
 		return nil
 	}
 	unlock, err := lock(ctx, h)

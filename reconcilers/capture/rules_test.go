@@ -17,6 +17,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/passwd"
+	"golem/reconcilers/internal/undo/changeset"
 )
 
 // misbehave does what no layer can hold. What the system says of it goes to the file b.
@@ -121,8 +122,8 @@ func said(t *testing.T, out *Outcome) string {
 	return ""
 }
 
-func hasPath(paths []Path, at string) bool {
-	return slices.ContainsFunc(paths, func(p Path) bool { return string(p.Path) == at })
+func hasPath(paths []changeset.Path, at string) bool {
+	return slices.ContainsFunc(paths, func(p changeset.Path) bool { return string(p.Path) == at })
 }
 
 // TestACommandCannotChangeTheHostFromTheSandbox lets one command try all of it.
@@ -278,7 +279,7 @@ func TestApplyingSandboxedChangesSkipsTheLibraryCacheAndLocksEtcPasswd(t *testin
 	must(t, err)
 	_, err = f.WriteString("bob:x:1000:1000::/home/bob:/bin/sh\n")
 	must(t, errors.Join(err, f.Close(), os.Mkdir(b.h.Root+"/data/lib/__pycache__", 0o755), os.WriteFile(b.h.Root+"/data/lib/__pycache__/a.cpython-311.pyc", nil, 0o644)))
-	must(t, Undo(context.Background(), b.h, b.store, b.keeper(), b.w.Around, out.Paths))
+	must(t, b.undo(out.Paths))
 	text, err := os.ReadFile(b.h.Root + "/etc/passwd")
 	must(t, err)
 	if want := "root:x:0:0::/root:/bin/sh\nbob:x:1000:1000::/home/bob:/bin/sh\n"; string(text) != want {
@@ -308,7 +309,7 @@ func TestAnEditedCommandRunsWithItsPreviousChangesUndone(t *testing.T) {
 	if got := b.print(t); got != want {
 		t.Errorf("the second version left\n%s\nwant\n%s", got, want)
 	}
-	must(t, Undo(context.Background(), b.h, b.store, b.keeper(), b.w.Around, second.Held))
+	must(t, b.undo(second.Held))
 	if now := b.print(t); now != before {
 		t.Errorf("undone, it is\n%s\nand was\n%s", now, before)
 	}
@@ -316,9 +317,9 @@ func TestAnEditedCommandRunsWithItsPreviousChangesUndone(t *testing.T) {
 
 func TestAnEditedCommandFailsIfItsPreviousChangesCannotBeUndone(t *testing.T) {
 	b := newBench(t)
-	lost := Path{Path: "/data/found", Before: host.FileNode([]byte("gone from the journal")), After: host.Nothing(), Temp: ".golem-x"}
+	lost := changeset.Path{Path: "/data/found", Before: host.FileNode([]byte("gone from the journal")), After: host.Nothing(), Temp: ".golem-x"}
 	lost.Before.Data, lost.Before.Blob = nil, lost.Before.Hash
-	_, _, err := Run(context.Background(), b.h, b.command("/play", scriptWord, "/", "[]"), Options{Replaces: []Path{lost}, Blobs: b.store})
+	_, _, err := Run(context.Background(), b.h, b.command("/play", scriptWord, "/", "[]"), Options{Replaces: []changeset.Path{lost}, Blobs: b.store})
 	if err == nil || !strings.Contains(err.Error(), "version before") {
 		t.Errorf("it ended with %v", err)
 	}

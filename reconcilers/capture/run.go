@@ -24,7 +24,7 @@ type staged struct {
 	file string // the new file; valid while the overlays are mounted
 }
 
-func stagedAt(p *Path) staged {
+func stagedAt(p *changeset.Path) staged {
 	s, _ := p.Staged.(staged) // unset if the path was loaded from a saved plan
 	return s
 }
@@ -37,7 +37,7 @@ type Options struct {
 	Only []string
 	// Replaces lists the file changes of the command's previous version, and Blobs has their content. Run undoes them
 	// in the copy of the host before the command starts.
-	Replaces []Path
+	Replaces []changeset.Path
 	Blobs    host.Blobs
 	// TakeOff is an optional precomputed undo of the changes in the field Replaces. If it is nil, Run computes the undo itself.
 	// If it is empty, nothing is undone.
@@ -54,13 +54,13 @@ type Options struct {
 // Plan files store it as JSON.
 type Outcome struct {
 	// Paths lists the changes relative to the real host. Each directory comes before its contents.
-	Paths []Path `json:"Paths"`
+	Paths []changeset.Path `json:"Paths"`
 	// Held lists the changes that a later undo must revert: those in Paths, combined with those of the command's earlier runs.
-	Held []Path `json:"Held"`
+	Held []changeset.Path `json:"Held"`
 	// ByHooks lists the paths that the host's apt hooks wrote, sorted. They are applied, but never undone.
 	ByHooks []host.Bytes `json:"ByHooks,omitempty"`
 	// Rewritten lists the files that the command wrote without changing them.
-	Rewritten []Path `json:"Rewritten,omitempty"`
+	Rewritten []changeset.Path `json:"Rewritten,omitempty"`
 	// Closed lists the mount points that were read-only for the command because they had no overlay.
 	Closed []string `json:"Closed"`
 	// Ended names the processes that the command left running.
@@ -200,7 +200,7 @@ func (o *Outcome) Hold(ctx context.Context, h *host.Host) error {
 	if err := o.holdPackages(ctx, h); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(o.Paths, func(p Path) bool { return changeset.IsAccounts(string(p.Path)) }) {
+	if slices.ContainsFunc(o.Paths, func(p changeset.Path) bool { return changeset.IsAccounts(string(p.Path)) }) {
 		unlock, err := passwd.Lock(ctx, h)
 		if err != nil {
 			return err
@@ -262,7 +262,7 @@ func (o *Outcome) Files() (map[string]string, error) {
 
 // Unpack connects an outcome that was decoded from JSON to its files, which are in dir and named by their hashes.
 func (o *Outcome) Unpack(dir string) {
-	for _, paths := range [][]Path{o.Paths, o.Held, o.Rewritten} {
+	for _, paths := range [][]changeset.Path{o.Paths, o.Held, o.Rewritten} {
 		for i := range paths {
 			p := &paths[i]
 			p.Before, p.After = p.Before.Whole(), p.After.Whole()
@@ -283,7 +283,7 @@ func undoPreviousVersion(ctx context.Context, h, view *host.Host, o Options) (er
 	if r == nil {
 		w := port.NewWorld(h, o.Blobs)
 		defer w.Close()
-		r, err = changeset.Plan(w, Set(o.Replaces), changeset.Rules{})
+		r, err = changeset.Plan(w, o.Replaces, changeset.Rules{})
 	}
 	if err == nil {
 		w := port.NewWorld(view, o.Blobs)

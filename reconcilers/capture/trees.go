@@ -63,8 +63,8 @@ func (c *comparison) inTree(i int, rel string, in *tree) (host.Node, bool, error
 }
 
 // moveTrees renames whole new directories into place, and returns the paths that remain to be applied.
-func moveTrees(h *host.Host, paths []Path) ([]Path, error) {
-	var rest []Path
+func moveTrees(h *host.Host, paths []changeset.Path) ([]changeset.Path, error) {
+	var rest []changeset.Path
 	var synced *tree
 	dirs := h.NewDirs()
 	defer dirs.Close()

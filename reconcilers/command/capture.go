@@ -95,7 +95,7 @@ func captureUndo(w *port.World, store port.Store, t *port.Turn, s State, was *He
 	}
 	t.Touches = append(t.Touches, changeset.Names(s.back.Paths)...)
 	list, err := changeset.KeepBack(w, store, s.back)
-	step.Paths = capture.ListOf(list)
+	step.Paths = list
 	return step, err
 }
 
@@ -125,7 +125,7 @@ func recordSet(w *port.World, store port.Store, t *port.Turn, was *Held, all []c
 	if err := changeset.Keep(w, store, all); err != nil {
 		return err
 	}
-	if held.Paths, err = capture.Record(store, capture.PathsOf(all)); err != nil {
+	if held.Paths, err = changeset.Record(store, all); err != nil {
 		return err
 	}
 	t.Step.After.Layers[0].Inverse = host.Encode(held)
@@ -157,10 +157,10 @@ func captureRun(ctx context.Context, w *port.World, store port.Store, t *port.Tu
 		return nil, err
 	}
 	restoreOldKeys(out, c.To.oldKeys)
-	set := capture.Set(out.Paths)
+	set := out.Paths
 	if c.To.way == repairing && was != nil {
 		keepOwners(set, was)
-		out.Held = capture.PathsOf(changeset.Compose(w.Host, w.Blobs, was.paths(), set))
+		out.Held = changeset.Compose(w.Host, w.Blobs, was.paths(), set)
 	}
 	keepDeclaredMetadata(w, set)
 	if step, err = stepOf(ctx, w, g, out, c.To.found); err != nil {
@@ -177,7 +177,7 @@ func captureRun(ctx context.Context, w *port.World, store port.Store, t *port.Tu
 	if err := changeset.Keep(w, store, set); err != nil {
 		return nil, err
 	}
-	if step.Paths, err = capture.Record(store, out.Paths); err != nil {
+	if step.Paths, err = changeset.Record(store, out.Paths); err != nil {
 		return nil, err
 	}
 	all, err := heldAfter(w, t.Resource, out)
@@ -196,7 +196,7 @@ func captureRun(ctx context.Context, w *port.World, store port.Store, t *port.Tu
 // stepOf returns the effects of one run of a command on packages, units and kernel parameters, without its files.
 // The last argument, which may be nil, lists the directories with application data from the command's previous version.
 func stepOf(ctx context.Context, w *port.World, g *scrolls.Glyph, out *capture.Outcome, found *changeset.Return) (step *Held, err error) {
-	set := capture.Set(out.Paths)
+	set := out.Paths
 	step = &Held{Libraries: out.Libraries, Packages: out.Versions, ByHooks: out.ByHooks, Ran: true, Since: fileTimeNow()}
 	if actsOnUnits(g) {
 		step.Units = out.Actions
@@ -220,17 +220,17 @@ func checkOutcome(ctx context.Context, w *port.World, out *capture.Outcome, appr
 	} else if err != nil {
 		return err
 	}
-	return managedElsewhere(w, capture.Set(out.Paths))
+	return managedElsewhere(w, out.Paths)
 }
 
 // heldAfter returns the file changes that a later undo of the command must revert, once the given Outcome is applied.
 // It drops files that earlier runs created and that no longer exist. It adds files that another command created and this
 // command wrote again, so that undoing the other command does not delete them.
 func heldAfter(w *port.World, resource string, out *capture.Outcome) ([]changeset.Path, error) {
-	changed, dirs := changeset.Index(capture.Set(out.Paths)), w.Host.NewDirs()
+	changed, dirs := changeset.Index(out.Paths), w.Host.NewDirs()
 	defer dirs.Close()
 	var all []changeset.Path
-	for _, p := range capture.Set(out.Held) {
+	for _, p := range out.Held {
 		there, err := changed[string(p.Path)] != nil || !p.Made(), error(nil)
 		if !there {
 			there, err = changeset.IsThere(w.Host, dirs, string(p.Path))
@@ -243,10 +243,10 @@ func heldAfter(w *port.World, resource string, out *capture.Outcome) ([]changese
 		}
 	}
 	others, err := otherSets(w, resource)
-	taken := changeset.Index(capture.Set(out.Held))
+	taken := changeset.Index(out.Held)
 	for _, o := range others {
 		theirs := changeset.Index(o.Paths)
-		for _, p := range capture.Set(out.Rewritten) {
+		for _, p := range out.Rewritten {
 			if at := string(p.Path); theirs[at] != nil && taken[at] == nil && !changeset.IsAccounts(at) {
 				all, taken[at] = append(all, p), &p
 			}
@@ -308,7 +308,7 @@ func runOnOverlay(ctx context.Context, w *port.World, resource string, g *scroll
 	args := argumentsOf(g.Attrs)
 	o := capture.Options{
 		Reach: args.reach, Only: args.captureDirs, Blobs: w.Blobs, Packages: true,
-		Replaces: capture.PathsOf(was.paths()), TakeOff: &changeset.Return{},
+		Replaces: was.paths(), TakeOff: &changeset.Return{},
 	}
 	switch {
 	case was == nil:

@@ -167,7 +167,7 @@ func (commands) Show(s State) map[string]any {
 	}
 	shown := map[string]any{"ran": true}
 	if s.out != nil {
-		shown["paths"] = changeset.Names(capture.Set(s.out.Paths))
+		shown["paths"] = changeset.Names(s.out.Paths)
 		if s.out.Packages != nil {
 			shown["packages"], shown["package_changes"] = s.out.Packages, append([]capture.PackageChange{}, s.out.Versions...)
 		}

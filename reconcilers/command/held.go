@@ -18,7 +18,7 @@ import (
 // A Held lists a command's changes to files, packages and units, so that golem can undo them. The journal stores it as
 // JSON: one for each run or undo, and one that combines all of the command's runs.
 type Held struct {
-	Paths capture.List `json:"paths"`
+	Paths changeset.List `json:"paths"`
 	// Libraries is true if the shared library cache must be rebuilt whenever the paths change.
 	Libraries bool `json:"libraries,omitempty"`
 	// Regenerated lists the files that a tool must regenerate whenever the paths change.
@@ -56,7 +56,7 @@ func (h *Held) paths() []changeset.Path {
 	if h == nil {
 		return nil
 	}
-	return capture.Set(h.Paths.Paths)
+	return h.Paths.Paths
 }
 
 // captures reports whether golem records the changes of a glyph's command.
@@ -109,7 +109,7 @@ func currentSet(w *port.World, rec *state.Record) (*Held, *changeset.Other, erro
 	recorded := changeset.Other{Owner: ownerOf(rec.Resource), Version: port.HashText(string(host.Encode(held))), Paths: held.paths(), Since: held.Since}
 	set, there, err := changeset.WithInherited(w, recorded)
 	own := *held
-	own.Paths = capture.List{Paths: capture.PathsOf(set.Paths)}
+	own.Paths = changeset.List{Paths: set.Paths}
 	if !there {
 		return &own, nil, err
 	}

@@ -26,7 +26,7 @@ func changedText(out *capture.Outcome, live bool) string {
 			upgraded++
 		}
 	}
-	for _, p := range capture.Set(out.Paths) {
+	for _, p := range out.Paths {
 		switch {
 		case out.OfPackages[string(p.Path)]:
 		case p.After.Type == host.Absent:
@@ -111,7 +111,7 @@ type lister struct {
 }
 
 func newLister(w *port.World, names *host.Host, out *capture.Outcome) *lister {
-	return &lister{h: w.Host, w: w, names: names, out: out, set: capture.Set(out.Paths), own: changeset.Index(capture.Set(out.Paths))}
+	return &lister{h: w.Host, w: w, names: names, out: out, set: out.Paths, own: changeset.Index(out.Paths)}
 }
 
 // list formats a command's changes in this order: packages, units, paths that grant privileges or run automatically,

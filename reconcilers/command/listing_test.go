@@ -9,6 +9,7 @@ import (
 
 	"golem/reconcilers/capture"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/undo/changeset"
 )
 
 // TestAListingOfThousandsOfFilesIsShort: what was there before comes first, and many files of one place are few lines.
@@ -18,7 +19,7 @@ func TestAListingOfThousandsOfFilesIsShort(t *testing.T) {
 	dir, file := host.Node{Type: host.Dir, Mode: 0o755}, host.Node{Type: host.File, Mode: 0o644, Size: 2}
 	out := &capture.Outcome{}
 	add := func(before, after host.Node, format string, args ...any) {
-		out.Paths = append(out.Paths, capture.Path{Path: host.Bytes(fmt.Sprintf(format, args...)), Before: before, After: after})
+		out.Paths = append(out.Paths, changeset.Path{Path: host.Bytes(fmt.Sprintf(format, args...)), Before: before, After: after})
 	}
 	add(none, dir, "/etc/empty")
 	for i := range 3000 {

@@ -96,7 +96,7 @@ func recordLive(ctx context.Context, w *port.World, store port.Store, s *state.S
 	if err != nil {
 		return nil, nil, err
 	}
-	set := capture.Set(out.Paths)
+	set := out.Paths
 	for i := range set {
 		p := &set[i]
 		if p.Before.Src != nil && !p.Before.SameContent(p.After) {
@@ -113,7 +113,7 @@ func recordLive(ctx context.Context, w *port.World, store port.Store, s *state.S
 		set[i].After.Src = nil // the log is about to be deleted
 	}
 	step := &Held{Libraries: out.Libraries, Units: out.Actions, Packages: out.Versions, Kernel: out.Kernel, Ran: true, Since: out.Began}
-	if step.Paths, err = capture.Record(store, out.Paths); err != nil {
+	if step.Paths, err = changeset.Record(store, out.Paths); err != nil {
 		return nil, nil, err
 	}
 	if err := store.NoteUndo(s.ID, string(host.Encode(step))); err != nil {
@@ -138,19 +138,19 @@ func addLiveToRecord(w *port.World, store port.Store, m change, out *capture.Out
 	if found := m.To.found; found != nil {
 		step.Data = dataOf(found)
 		keep := port.KeeperFor(store, m.Step)
-		for _, p := range overwritten(w, capture.Set(out.Paths), was, found) {
+		for _, p := range overwritten(w, out.Paths, was, found) {
 			if err := keep(string(p.path.Path), p.path.Before, p.reason, nil); err != nil {
 				return err
 			}
 		}
 	}
-	out.Held = capture.PathsOf(changeset.Compose(w.Host, w.Blobs, was.paths(), capture.Set(out.Paths)))
+	out.Held = changeset.Compose(w.Host, w.Blobs, was.paths(), out.Paths)
 	all, err := heldAfter(w, t.Resource, out)
 	if err != nil {
 		return err
 	}
 	t.Warnings = append(t.Warnings, rpmWarnings(w.Host, m.Glyph, out)...)
-	t.Touches = append(t.Touches, changeset.Names(capture.Set(out.Paths))...)
+	t.Touches = append(t.Touches, changeset.Names(out.Paths)...)
 	if t.Planned != nil { // the final report is built from the plan's entries, so add the systemctl calls there
 		t.Planned.Units = askedEffects(m.Glyph, out.Actions)
 	}

@@ -80,7 +80,7 @@ func restoreOldKeys(out *capture.Outcome, files map[string]host.Node) {
 	if len(files) == 0 {
 		return
 	}
-	set := capture.Set(out.Paths)
+	set := out.Paths
 	for i := range set {
 		p := &set[i]
 		p.Staged = nil // the sandbox's directory still has the new key, so it must not be renamed onto the host

@@ -20,7 +20,7 @@ const staysWithRPM = "what it changed stays, because " + changeset.RPMReason
 
 // rpmWarnings returns the warning for a run that changed rpm's database, or nil.
 func rpmWarnings(h *host.Host, g *scrolls.Glyph, out *capture.Outcome) []port.Warning {
-	if !changeset.ChangesRPM(h, capture.Set(out.Paths)) {
+	if !changeset.ChangesRPM(h, out.Paths) {
 		return nil
 	}
 	return []port.Warning{{Key: g.Key, Message: "This command changes rpm's database, so golem can undo it only until dnf or rpm " +

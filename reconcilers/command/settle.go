@@ -253,7 +253,7 @@ func (r reconciler) Prepare(w *port.World, t *port.Turn) error {
 	}
 	if s.out != nil {
 		t.Units = append(t.Units, askedEffects(t.Set[0], s.out.Actions)...)
-		t.Touches = append(t.Touches, changeset.Names(capture.Set(s.out.Paths))...)
+		t.Touches = append(t.Touches, changeset.Names(s.out.Paths)...)
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.users)) {
 		uses.Warn(t, "The package "+name, s.users[name])

@@ -97,14 +97,14 @@ func (reconciler) Try(ctx context.Context, w *port.World, t *port.Turn) (bool, e
 		return false, fmt.Errorf("try %s: %w", g.Key, err)
 	}
 	var listing string
-	if err = managedElsewhere(w, capture.Set(out.Paths)); err != nil {
+	if err = managedElsewhere(w, out.Paths); err != nil {
 		err = fmt.Errorf("try %s: %w", g.Key, err)
 	} else {
 		listing, err = listFor(w, out, g, t.Record)
 	}
 	var parameters []Parameter
 	if err == nil && actsOnUnits(g) {
-		parameters, err = newParameters(w, capture.Set(out.Paths))
+		parameters, err = newParameters(w, out.Paths)
 	}
 	if err != nil {
 		return false, errors.Join(err, out.Close())
@@ -113,7 +113,7 @@ func (reconciler) Try(ctx context.Context, w *port.World, t *port.Turn) (bool, e
 		listing += fmt.Sprintf("~ sysctl %s  %s → %s\n", host.Quoted(p.Name), host.Quoted(p.Before), host.Quoted(p.After))
 	}
 	if actsOnUnits(g) {
-		for _, file := range newProfiles(w.Host, capture.Set(out.Paths)) {
+		for _, file := range newProfiles(w.Host, out.Paths) {
 			listing += fmt.Sprintf("~ apparmor %s  is loaded\n", host.Quoted(file))
 		}
 	}

@@ -102,13 +102,6 @@ func (h *Host) Change(ctx context.Context, timeout time.Duration, argv ...string
 	return h.Do(ctx, Command{Argv: argv, Timeout: timeout, Changes: true})
 }
 
-// Run calls Query.
-//
-// Deprecated: Use Query or Change, whose names say whether the program changes the host.
-func (h *Host) Run(ctx context.Context, timeout time.Duration, argv ...string) (Output, error) {
-	return h.Query(ctx, timeout, argv...)
-}
-
 // Do runs a command without a shell, in its own process group. On a timeout, it kills the command and its descendants.
 // If the command fails, Do returns a *CommandError together with the output.
 func (h *Host) Do(ctx context.Context, c Command) (Output, error) {

@@ -195,7 +195,7 @@ func TestACommandGetsHOMEIfItIsUnset(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Setenv("HOME", "")
-	out, err := commandHost(t).Run(t.Context(), time.Minute, "printenv", "HOME")
+	out, err := commandHost(t).Query(t.Context(), time.Minute, "printenv", "HOME")
 	if err != nil || string(out.Stdout) != me.HomeDir+"\n" {
 		t.Errorf("its HOME is %q, and not %q (%v)", out.Stdout, me.HomeDir, err)
 	}

@@ -57,10 +57,6 @@ type Host struct {
 	Checkpoints string
 	// OwnFiles lists the paths that golem itself uses, like its journal. No glyph may manage them.
 	OwnFiles []string
-	// Own is the old name of OwnFiles. NewWorld adds its paths to OwnFiles.
-	//
-	// Deprecated: use OwnFiles.
-	Own []string
 	// Watch, if set, is called when a command starts. The function that it returns is called when the command ends.
 	// Read-only commands may call Watch concurrently.
 	Watch func(Command) (ended func())

@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"golem/reconcilers/internal/system/dpkg"
-	"golem/reconcilers/packages/internal/apt"
-	"golem/reconcilers/packages/internal/purge"
-	"golem/reconcilers/packages/internal/scripts"
+	"golem/reconcilers/packages/apt"
+	"golem/reconcilers/packages/purge"
+	"golem/reconcilers/packages/scripts"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"

@@ -1,7 +1,7 @@
 package packages
 
 import (
-	"golem/reconcilers/packages/internal/purge"
+	"golem/reconcilers/packages/purge"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"golem/reconcilers/internal/undo/changeset"
-	"golem/reconcilers/packages/internal/apt"
-	"golem/reconcilers/packages/internal/txn"
+	"golem/reconcilers/packages/apt"
+	"golem/reconcilers/packages/txn"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 )

@@ -7,10 +7,10 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/dpkg"
-	"golem/reconcilers/packages/internal/apt"
-	"golem/reconcilers/packages/internal/purge"
-	"golem/reconcilers/packages/internal/scripts"
-	"golem/reconcilers/packages/internal/txn"
+	"golem/reconcilers/packages/apt"
+	"golem/reconcilers/packages/purge"
+	"golem/reconcilers/packages/scripts"
+	"golem/reconcilers/packages/txn"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )

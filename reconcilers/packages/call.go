@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"golem/reconcilers/internal/system/dpkg"
-	"golem/reconcilers/packages/internal/apt"
-	"golem/reconcilers/packages/internal/txn"
+	"golem/reconcilers/packages/apt"
+	"golem/reconcilers/packages/txn"
 )
 
 // arg returns the apt-get argument for one package: "name=version", "name-" or a file name. It extracts a .deb file from

@@ -8,8 +8,8 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/dpkg"
-	"golem/reconcilers/packages/internal/scripts"
-	"golem/reconcilers/packages/internal/txn"
+	"golem/reconcilers/packages/scripts"
+	"golem/reconcilers/packages/txn"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/state"

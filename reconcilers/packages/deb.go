@@ -10,8 +10,8 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/dpkg"
-	"golem/reconcilers/packages/internal/apt"
-	"golem/reconcilers/packages/internal/txn"
+	"golem/reconcilers/packages/apt"
+	"golem/reconcilers/packages/txn"
 	"golem/reconcilers/port"
 )
 

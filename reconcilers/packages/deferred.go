@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/packages/internal/apt"
-	"golem/reconcilers/packages/internal/txn"
+	"golem/reconcilers/packages/apt"
+	"golem/reconcilers/packages/txn"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/scrolls/pattern"

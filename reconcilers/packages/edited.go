@@ -8,7 +8,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/parallel"
 	"golem/reconcilers/internal/system/dpkg"
-	"golem/reconcilers/packages/internal/txn"
+	"golem/reconcilers/packages/txn"
 	"golem/reconcilers/port"
 	"golem/state"
 )

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"golem/reconcilers/internal/system/dpkg"
-	"golem/reconcilers/packages/internal/purge"
-	"golem/reconcilers/packages/internal/scripts"
+	"golem/reconcilers/packages/purge"
+	"golem/reconcilers/packages/scripts"
 	"golem/reconcilers/port"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/dpkg"
-	"golem/reconcilers/packages/internal/purge"
-	"golem/reconcilers/packages/internal/scripts"
+	"golem/reconcilers/packages/purge"
+	"golem/reconcilers/packages/scripts"
 	"golem/reconcilers/port"
 	"golem/state"
 )

@@ -10,8 +10,8 @@ import (
 
 	"golem/reconcilers/internal/checkpoint"
 	"golem/reconcilers/internal/problem"
-	"golem/reconcilers/packages/internal/purge"
-	"golem/reconcilers/packages/internal/txn"
+	"golem/reconcilers/packages/purge"
+	"golem/reconcilers/packages/txn"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/scrolls/pattern"

@@ -10,8 +10,8 @@ import (
 	"golem/reconcilers/internal/programs"
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/internal/system/rpm"
-	"golem/reconcilers/packages/internal/apt"
-	"golem/reconcilers/packages/internal/scripts"
+	"golem/reconcilers/packages/apt"
+	"golem/reconcilers/packages/scripts"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )

@@ -7,7 +7,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/undo/changeset"
-	"golem/reconcilers/packages/internal/scripts"
+	"golem/reconcilers/packages/scripts"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/scrolls"

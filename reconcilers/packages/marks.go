@@ -6,7 +6,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/dpkg"
-	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/packages/apt"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 )

@@ -10,9 +10,9 @@ import (
 	"golem/internal/migrating"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/dpkg"
-	"golem/reconcilers/packages/internal/apt"
-	"golem/reconcilers/packages/internal/migration"
-	"golem/reconcilers/packages/internal/txn"
+	"golem/reconcilers/packages/apt"
+	"golem/reconcilers/packages/migration"
+	"golem/reconcilers/packages/txn"
 	"golem/reconcilers/port"
 	"golem/state"
 )

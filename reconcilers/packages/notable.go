@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/internal/system/dpkg"
-	"golem/reconcilers/packages/internal/txn"
+	"golem/reconcilers/packages/txn"
 	"golem/scrolls/pattern"
 )
 

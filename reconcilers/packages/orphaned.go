@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/internal/system/dpkg"
-	"golem/reconcilers/packages/internal/scripts"
+	"golem/reconcilers/packages/scripts"
 	"golem/reconcilers/port"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/packages/apt"
 	"golem/reconcilers/port"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/dpkg"
-	"golem/reconcilers/packages/internal/txn"
+	"golem/reconcilers/packages/txn"
 	"golem/reconcilers/port"
 )
 

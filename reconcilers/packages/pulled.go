@@ -5,8 +5,8 @@ import (
 	"os"
 	"slices"
 
-	"golem/reconcilers/packages/internal/apt"
-	"golem/reconcilers/packages/internal/txn"
+	"golem/reconcilers/packages/apt"
+	"golem/reconcilers/packages/txn"
 )
 
 // An undo normally keeps the dependencies that a transaction upgraded. If one of them cannot be configured, or conflicts

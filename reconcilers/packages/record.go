@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/internal/system/dpkg"
-	"golem/reconcilers/packages/internal/txn"
+	"golem/reconcilers/packages/txn"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/state"

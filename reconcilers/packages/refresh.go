@@ -8,7 +8,7 @@ import (
 
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/internal/system/rpm"
-	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/packages/apt"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"golem/reconcilers/internal/system/dpkg"
-	"golem/reconcilers/packages/internal/purge"
-	"golem/reconcilers/packages/internal/scripts"
+	"golem/reconcilers/packages/purge"
+	"golem/reconcilers/packages/scripts"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )

@@ -11,8 +11,8 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/internal/undo/watch"
-	"golem/reconcilers/packages/internal/apt"
-	"golem/reconcilers/packages/internal/txn"
+	"golem/reconcilers/packages/apt"
+	"golem/reconcilers/packages/txn"
 	"golem/reconcilers/swap"
 	"golem/state"
 )

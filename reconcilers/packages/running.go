@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/internal/system/systemd"
-	"golem/reconcilers/packages/internal/txn"
+	"golem/reconcilers/packages/txn"
 )
 
 // A package's scripts usually stop its units on removal. If they do not, a unit would keep running without its unit file.

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"golem/reconcilers/internal/system/dpkg"
-	"golem/reconcilers/packages/internal/apt"
-	"golem/reconcilers/packages/internal/txn"
+	"golem/reconcilers/packages/apt"
+	"golem/reconcilers/packages/txn"
 )
 
 // A simulation is the result of one "apt-get -s" call.

@@ -9,8 +9,8 @@ import (
 	"golem/reconcilers/fetch"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/dpkg"
-	"golem/reconcilers/packages/internal/apt"
-	"golem/reconcilers/packages/internal/txn"
+	"golem/reconcilers/packages/apt"
+	"golem/reconcilers/packages/txn"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )

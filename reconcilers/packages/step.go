@@ -9,8 +9,8 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/dpkg"
-	"golem/reconcilers/packages/internal/purge"
-	"golem/reconcilers/packages/internal/txn"
+	"golem/reconcilers/packages/purge"
+	"golem/reconcilers/packages/txn"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/scrolls"

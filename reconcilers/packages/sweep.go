@@ -13,8 +13,8 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/dpkg"
-	"golem/reconcilers/packages/internal/apt"
-	"golem/reconcilers/packages/internal/scripts"
+	"golem/reconcilers/packages/apt"
+	"golem/reconcilers/packages/scripts"
 	"golem/reconcilers/port"
 	"golem/state"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/internal/system/dpkg"
-	"golem/reconcilers/packages/internal/purge"
+	"golem/reconcilers/packages/purge"
 	"golem/reconcilers/port"
 	"golem/state"
 )

@@ -7,7 +7,7 @@ import (
 
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/internal/undo/changeset"
-	"golem/reconcilers/packages/internal/scripts"
+	"golem/reconcilers/packages/scripts"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )

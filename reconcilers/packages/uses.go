@@ -9,7 +9,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/internal/undo/uses"
-	"golem/reconcilers/packages/internal/scripts"
+	"golem/reconcilers/packages/scripts"
 	"golem/reconcilers/port"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/internal/system/dpkg"
-	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/packages/apt"
 )
 
 // latest is the value of the "version" argument that makes each apply install the newest version.

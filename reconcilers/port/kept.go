@@ -16,7 +16,7 @@ import (
 )
 
 // The journal backs up undeclared files that golem replaces or removes. This file lets `golem backups` show, compare
-// and restore them. In identifiers, "kept" means a backup; exported names keep the word for compatibility.
+// and restore them. In identifiers, "kept" means a backup.
 
 // A keptNode is a backup's metadata in the journal.
 type keptNode struct {

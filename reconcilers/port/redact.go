@@ -59,19 +59,6 @@ func (t *Turn) RedactWith(secrets *scrolls.Secrets) {
 	})
 }
 
-// Redact hides the secrets of the turn's own glyphs.
-//
-// Deprecated: use RedactWith, which also hides those of other glyphs.
-func (t *Turn) Redact() { t.RedactWith(&scrolls.Secrets{}) }
-
-// RedactPlace hides each of the given secrets that occurs in the resource's name.
-//
-// Deprecated: use RedactWith.
-func (t *Turn) RedactPlace(secrets []string) {
-	secrets = slices.DeleteFunc(slices.Clone(secrets), func(text string) bool { return !strings.Contains(t.Resource, text) })
-	t.rewriteTexts(func(_ scrolls.Key, text string) string { return scrolls.Redact(text, secrets) })
-}
-
 // rewriteTexts applies rewrite to every user-facing text of the turn, together with the key of the text's glyph.
 func (t *Turn) rewriteTexts(rewrite func(scrolls.Key, string) string) {
 	if t.Step != nil {

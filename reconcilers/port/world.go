@@ -111,9 +111,6 @@ type World struct {
 
 // NewWorld returns a World with no records or predictions. The caller must close it.
 func NewWorld(h *host.Host, blobs host.Blobs) *World {
-	if len(h.Own) > 0 { //nolint:staticcheck // the deprecated field still works
-		h.OwnFiles, h.Own = append(h.OwnFiles, h.Own...), nil //nolint:staticcheck // as above
-	}
 	if blobs == nil {
 		blobs = host.NoBlobs{}
 	}

@@ -16,7 +16,7 @@ import (
 
 	"golem/reconcilers/fake"
 	"golem/reconcilers/host"
-	"golem/reconcilers/packages"
+	"golem/reconcilers/packages/apt"
 	"golem/reconcilers/paths"
 	"golem/reconcilers/port"
 	"golem/reconcilers/suite"
@@ -41,7 +41,7 @@ var newKey = sync.OnceValues(func() (text, fingerprint string) {
 func TestConformance(t *testing.T) {
 	key, _ := newKey()
 	suite.Run(t, suite.Subject{
-		Reconciler: Reconciler, Sweepers: []port.Reconciler{paths.Reconciler{}}, Lost: []string{packages.SourcesDir, keysDir}, InMemory: true,
+		Reconciler: Reconciler, Sweepers: []port.Reconciler{paths.Reconciler{}}, Lost: []string{apt.SourcesDir, keysDir}, InMemory: true,
 		Drift: func(b *suite.Bench) string {
 			if b.Glyph.Attrs["key"] != nil && b.OneOf("the source", "the key") == "the key" {
 				b.Must(os.RemoveAll(b.Root + keysDir))
@@ -60,11 +60,11 @@ func TestConformance(t *testing.T) {
 			},
 		},
 		Host: func(b *suite.Bench) func() string {
-			b.Must(os.MkdirAll(b.Root+packages.ListsDir, 0o755))
+			b.Must(os.MkdirAll(b.Root+apt.ListsDir, 0o755))
 			if rapid.Bool().Draw(b.T, "found") {
-				b.Must(os.MkdirAll(b.Root+packages.SourcesDir, 0o755))
+				b.Must(os.MkdirAll(b.Root+apt.SourcesDir, 0o755))
 				b.Must(os.WriteFile(b.Root+sourceFile("tools"), []byte("Types: deb\nURIs: https://old.example.org\nSuites: ./\n"), 0o600))
-				b.Must(os.WriteFile(b.Root+packages.ListsDir+"/old.example.org_._Packages", nil, 0o600))
+				b.Must(os.WriteFile(b.Root+apt.ListsDir+"/old.example.org_._Packages", nil, 0o600))
 			}
 			suite.Programs(b.World.Host, func(c host.Command) (fake.Answer, bool, error) {
 				words := strings.Join(c.Argv, " ")
@@ -72,7 +72,7 @@ func TestConformance(t *testing.T) {
 					text, err := os.ReadFile(b.Root + sourceFile("tools"))
 					b.Must(err)
 					name := map[bool]string{true: "example.org_apt_dists_stable_InRelease", false: "old.example.org_._Packages"}[bytes.Contains(text, []byte("stable"))]
-					if at := filepath.Join(b.Root, packages.ListsDir, name); !exists(at) {
+					if at := filepath.Join(b.Root, apt.ListsDir, name); !exists(at) {
 						b.Must(os.WriteFile(at, nil, 0o600))
 					}
 				}
@@ -81,7 +81,7 @@ func TestConformance(t *testing.T) {
 			return func() string { // lists are a cache: their times are their own
 				lines := strings.SplitAfter(b.PrintFiles(), "\n")
 				for i, line := range lines {
-					if strings.HasPrefix(line, packages.ListsDir+"/") {
+					if strings.HasPrefix(line, apt.ListsDir+"/") {
 						lines[i] = strings.Fields(line)[0]
 					}
 				}

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/packages"
+	"golem/reconcilers/packages/apt"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/scrolls/pattern"
@@ -67,10 +67,10 @@ func explain(w *port.World, g *scrolls.Glyph, err error) error {
 // otherSources lists the apt source files, except the glyph's own, that mention the glyph's URL.
 func otherSources(w *port.World, g *scrolls.Glyph) []string {
 	files := []string{"/etc/apt/sources.list"}
-	names, _ := w.Host.ReadDir(packages.SourcesDir) // after an error, the caller falls back to apt's own message
+	names, _ := w.Host.ReadDir(apt.SourcesDir) // after an error, the caller falls back to apt's own message
 	for _, name := range slices.Sorted(slices.Values(names)) {
 		if strings.HasSuffix(name, ".list") || strings.HasSuffix(name, ".sources") {
-			files = append(files, packages.SourcesDir+"/"+name)
+			files = append(files, apt.SourcesDir+"/"+name)
 		}
 	}
 	args := argumentsOf(g.Attrs)

@@ -15,7 +15,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"golem/reconcilers/internal/problem"
-	"golem/reconcilers/packages"
+	"golem/reconcilers/packages/apt"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/scrolls/pattern"
@@ -34,14 +34,14 @@ var Kind = port.Kind{
 		Attrs: []scrolls.Attr{
 			{Name: "name", Type: cty.String, Doc: "The name of the source's file, without `.sources`. Defaults to the label."},
 			{
-				Name: "url", Type: cty.String, Exposed: packages.SourcesDir, Required: true,
+				Name: "url", Type: cty.String, Exposed: apt.SourcesDir, Required: true,
 				Doc: "Where the archive is, like `https://download.docker.com/linux/debian`. A login in it goes to a file that only root can read.",
 			},
 			{
-				Name: "suites", Type: cty.List(cty.String), Exposed: packages.SourcesDir, Required: true,
+				Name: "suites", Type: cty.List(cty.String), Exposed: apt.SourcesDir, Required: true,
 				Doc: "The suites, like `[host.os.codename]`. Of an archive without suites, a directory with a slash at its end, like `[\"./\"]`.",
 			},
-			{Name: "components", Type: cty.List(cty.String), Exposed: packages.SourcesDir, Default: "none", Doc: "The components, like `[\"main\"]`."},
+			{Name: "components", Type: cty.List(cty.String), Exposed: apt.SourcesDir, Default: "none", Doc: "The components, like `[\"main\"]`."},
 			{Name: "key", Type: cty.String, Exposed: keysDir, Default: "the keys that apt trusts", Doc: "The archive's public key, as text: `file(\"docker.asc\")`."},
 			{
 				Name: "fingerprint", Type: cty.String, Default: "not checked",
@@ -49,7 +49,7 @@ var Kind = port.Kind{
 					"Another key is refused when the scroll is read.",
 			},
 			{
-				Name: "options", Type: cty.Map(cty.String), Exposed: packages.SourcesDir, Default: "none",
+				Name: "options", Type: cty.Map(cty.String), Exposed: apt.SourcesDir, Default: "none",
 				Doc: "More fields of the source, like `{ Architectures = \"amd64\" }` or `{ Types = \"deb deb-src\" }`; see sources.list(5).",
 			},
 		},
@@ -85,7 +85,7 @@ func argumentsOf(a scrolls.Attrs) arguments {
 
 const keysDir = "/etc/apt/keyrings"
 
-func sourceFile(name string) string { return packages.SourcesDir + "/" + name + ".sources" }
+func sourceFile(name string) string { return apt.SourcesDir + "/" + name + ".sources" }
 
 func keyFile(name string) string { return keysDir + "/" + name + ".asc" }
 

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/packages"
+	"golem/reconcilers/packages/apt"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 	"golem/scrolls"
@@ -53,7 +54,7 @@ func listNames(args arguments) *regexp.Regexp {
 
 // listsOf returns the file names of apt's lists for the archives of glyphs, sorted. It skips nil glyphs.
 func listsOf(w *port.World, glyphs ...*scrolls.Glyph) []string {
-	names, err := w.Host.ReadDir(packages.ListsDir)
+	names, err := w.Host.ReadDir(apt.ListsDir)
 	if err != nil {
 		return nil
 	}
@@ -109,10 +110,10 @@ func updateLists(ctx context.Context, w *port.World, c single.Change[Archive]) e
 		if slices.Contains(keep, name) || isNeeded(name, needed) {
 			continue
 		}
-		if err := w.Host.MayChange("unlink", packages.ListsDir+"/"+name); err != nil {
+		if err := w.Host.MayChange("unlink", apt.ListsDir+"/"+name); err != nil {
 			return err
 		}
-		if err := os.Remove(filepath.Join(w.Host.Root, packages.ListsDir, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
+		if err := os.Remove(filepath.Join(w.Host.Root, apt.ListsDir, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return fmt.Errorf("remove apt's lists of the archive: %w", err)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/packages"
+	"golem/reconcilers/packages/apt"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -13,7 +14,7 @@ import (
 // A newArchive is an archive whose package lists apt does not have yet.
 type newArchive struct {
 	glyph  *scrolls.Glyph
-	source packages.NewSource
+	source apt.NewSource
 	there  bool // the host already has the source file, so the apply will not fetch the lists
 }
 
@@ -50,8 +51,8 @@ func preview(ctx context.Context, w *port.World, fresh []newArchive) ([]port.Mis
 
 // read makes apt fetch the package lists of several repositories in one call. The first result is a failure that apt
 // reported; the second is any other error.
-func read(ctx context.Context, w *port.World, fresh []newArchive) (why *packages.AptError, err error) {
-	var sources []packages.NewSource
+func read(ctx context.Context, w *port.World, fresh []newArchive) (why *apt.Error, err error) {
+	var sources []apt.NewSource
 	for _, a := range fresh {
 		sources = append(sources, a.source)
 	}
@@ -63,7 +64,7 @@ func read(ctx context.Context, w *port.World, fresh []newArchive) (why *packages
 
 // judge returns a diagnostic for an unreadable archive if the run cannot fix the cause, as with a wrong or expired key.
 // Otherwise it only records the cause, because an earlier change in the same run may make the archive readable.
-func judge(w *port.World, a newArchive, why *packages.AptError) []port.Mistake {
+func judge(w *port.World, a newArchive, why *apt.Error) []port.Mistake {
 	mistake := func(attr, summary, detail string) []port.Mistake {
 		return []port.Mistake{{Glyph: a.glyph, ForNow: true, Problem: scrolls.Problem{Attr: attr, Summary: summary, Detail: detail}}}
 	}

@@ -10,6 +10,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/ownfile"
 	"golem/reconcilers/packages"
+	"golem/reconcilers/packages/apt"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 	"golem/scrolls"
@@ -48,7 +49,7 @@ func (a archives) Preload(ctx context.Context, w *port.World, glyphs []*scrolls.
 		there := now.holds(args) || now.holdsOpenly(args)
 		if !there || len(now.Lists) == 0 {
 			// Other users cannot read the plan's temporary copy of the source, so it may contain the login.
-			source := packages.NewSource{Name: args.name + ".sources", Text: sourceText(args), KeyFile: keyFile(args.name), Key: keyText(args)}
+			source := apt.NewSource{Name: args.name + ".sources", Text: sourceText(args), KeyFile: keyFile(args.name), Key: keyText(args)}
 			fresh = append(fresh, newArchive{g, source, there})
 		}
 	}

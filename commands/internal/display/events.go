@@ -41,7 +41,7 @@ type Options struct {
 	Printer    func() *plan.Printer // returns a printer for Out
 	Warn       func(text string)    // writes a sentence to stderr
 	Log        func(line string)    // if set, receives the log lines instead of Out
-	OnActivity func(apply.Doing)    // if set, receives every progress update passed to SetActivity
+	OnActivity func(apply.Activity) // if set, receives every progress update passed to SetActivity
 	Quiet      bool
 	JSON       bool
 	// OmitPlan prints the report without the plan before it. A run that cannot begin has only its plan to show.

@@ -332,7 +332,7 @@ func (j *Job) LogLine(text string) {
 }
 
 // SendActivity sends the run's current activity to the local golem, if JobOptions.SendProgress is set.
-func (j *Job) SendActivity(d apply.Doing) {
+func (j *Job) SendActivity(d apply.Activity) {
 	if !j.SendProgress {
 		return
 	}

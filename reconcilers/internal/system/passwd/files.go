@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/legacy"
 	"golem/reconcilers/port"
 )
 
@@ -83,9 +82,6 @@ type UnreadableError struct{ Err error }
 func (e *UnreadableError) Error() string { return e.Err.Error() }
 
 func (e *UnreadableError) Unwrap() error { return e.Err }
-
-// As lets errors.As find the error as a *accounts.UnreadableError.
-func (e *UnreadableError) As(target any) bool { return legacy.As(e, target) }
 
 // Hint explains who may read the account files.
 func (*UnreadableError) Hint() string { return "run golem as root to plan users and groups" }

@@ -12,7 +12,6 @@ import (
 
 	"golem/internal/boot"
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/legacy"
 	"golem/reconcilers/port"
 )
 
@@ -272,9 +271,6 @@ func (e *Error) Unwrap() error {
 	}
 	return e.Err
 }
-
-// As lets errors.As find the error as a *units.Error.
-func (e *Error) As(target any) bool { return legacy.As(e, target) }
 
 // Retryable reports whether another attempt may succeed. That is so unless the underlying error is permanent.
 func (e *Error) Retryable() bool {
