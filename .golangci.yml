@@ -14,7 +14,7 @@ linters:
     - rowserrcheck # rows that broke off half way look like fewer rows
     - sqlclosecheck # rows left open hold the journal's read lock
     - misspell # docs are part of the product
-    - depguard # commands > apply > plan > reconcilers > state > scrolls; e2e/source/order_test.go has every package
+    - depguard # packages that know no host, and libraries that golem avoids; e2e/source/floors_test.go has the floors
     - forbidigo # only main prints, and only main exits
   settings:
     errcheck:
@@ -43,53 +43,16 @@ linters:
       checks: ["all", "-ST1000", "-ST1003", "-ST1020", "-QF1001", "-QF1008"] # naming and layout as the style says
     depguard:
       rules:
-        scrolls:
-          files: ["**/scrolls/*.go", "**/scrolls/internal/**/*.go"]
-          list-mode: lax
-          allow: [golem/internal/agefile, golem/internal/lists, golem/internal/othertools, golem/scrolls/internal, golem/scrolls/pattern, golem/scrolls/quickjson, golem/e2e/steady]
+        texts:
+          files: ["**/scrolls/*.go", "**/scrolls/{funcs,mask,syntax,usage}/*.go", "**/reconcilers/kinds/file/formats/*.go"]
           deny:
-            - {pkg: golem, desc: "scrolls stands below all others"}
-            - {pkg: database/sql, desc: "only state speaks SQL"}
-            - {pkg: golang.org/x/sys, desc: "scrolls knows no host"}
-        entry:
-          files: ["**/reconcilers/entry/*.go"]
+            - {pkg: golang.org/x/sys, desc: "this package knows no host"}
+        formats:
+          files: ["**/reconcilers/kinds/file/formats/*.go"]
           list-mode: lax
           allow: [golem/e2e/steady]
           deny:
-            - {pkg: golem, desc: "entry knows texts only"}
-            - {pkg: golang.org/x/sys, desc: "entry knows no host"}
-        state:
-          files: ["**/state/*.go"]
-          deny:
-            - {pkg: golem/commands, desc: "a package imports only what stands below it"}
-            - {pkg: golem/apply, desc: "a package imports only what stands below it"}
-            - {pkg: golem/plan, desc: "a package imports only what stands below it"}
-            - {pkg: golem/reconcilers, desc: "a package imports only what stands below it"}
-            - {pkg: github.com/hashicorp/hcl, desc: "only scrolls reads HCL"}
-            - {pkg: github.com/charmbracelet/lipgloss, desc: "only plan dresses text"}
-        reconcilers:
-          files: ["**/reconcilers/**/*.go", "!$test", "!**/applytest/*.go"] # a kind's tests run whole applies
-          deny:
-            - {pkg: golem/commands, desc: "a package imports only what stands below it"}
-            - {pkg: golem/apply, desc: "a package imports only what stands below it"}
-            - {pkg: golem/plan, desc: "a package imports only what stands below it"}
-            - {pkg: database/sql, desc: "only state speaks SQL"}
-        kinds:
-          files: ["**/reconcilers/*/*.go", "!**/reconcilers/adopt/*.go", "!$test", "!**/applytest/*.go"]
-          deny:
-            - {pkg: golem/reconcilers$, desc: "a kind does not know the list of kinds"}
-        plan:
-          files: ["**/plan/*.go", "**/plan/internal/**/*.go"]
-          deny:
-            - {pkg: golem/commands, desc: "a package imports only what stands below it"}
-            - {pkg: golem/apply, desc: "a package imports only what stands below it"}
-            - {pkg: database/sql, desc: "only state speaks SQL"}
-        apply:
-          files: ["**/apply/*.go"]
-          deny:
-            - {pkg: golem/commands, desc: "a package imports only what stands below it"}
-            - {pkg: database/sql, desc: "only state speaks SQL"}
-            - {pkg: github.com/urfave/cli, desc: "only commands knows the command line"}
+            - {pkg: golem, desc: "formats knows texts only"}
         e2e:
           files: ["**/e2e/**/*.go", "!**/e2e/testdata/**"]
           list-mode: lax
@@ -111,8 +74,6 @@ linters:
   exclusions:
     rules:
       - {path: 'state/conn\.go', linters: [sqlclosecheck]} # statements are prepared once and closed with the connection
-      - {path: '(system/rpm/reasons|fakednf/rpm)\.go', linters: [depguard], text: database/sql} # dnf's history is in SQLite
-      - {path: 'backup/sqlitecopy/child\.go', linters: [depguard], text: database/sql} # it copies other programs' SQLite files
       - {path: '^(e2e/bench/|e2e/internal/runner/|e2e/internal/mutants/)?main\.go$', linters: [forbidigo]} # the one place that exits
       - {path: '^e2e/internal/harness/(main|lock)\.go$', linters: [forbidigo]} # TestMain exits
       - {path: '_test\.go$', linters: [errcheck, forbidigo]} # a child process of a test exits; clean-up may fail

@@ -125,7 +125,7 @@ cover: ## the share of golem's statements that make test runs, in bin/cover.out;
 	@GOLEM_HOSTS= GO="$(GO)" .ci/cover 70 -run '$(value RUN)' $(PKG) -- $(QUICK) -timeout 30m
 
 # RACY are the engine, the fleet and the watcher. The fleet's goroutines run in the binary, which e2e/fleet starts.
-RACY := ./apply/... ./commands/internal/fleet ./e2e/fleet ./reconcilers/internal/undo/watch
+RACY := ./apply/... ./commands/fleet ./e2e/fleet ./reconcilers/undo/watch
 
 race: export CGO_ENABLED := 1
 race: ## the tests of make test in RACY, under the race detector; needs a C compiler
@@ -139,10 +139,10 @@ workflows: ## check GitHub's workflows, with the same result whether shellcheck 
 	$(GO) run $(ACTIONS) -shellcheck= -pyflakes= .github/workflows/*.yml examples/fleet/.github/workflows/*.yml
 
 # These released scripts match patterns and split words on purpose. A directive in one of them would change every host that has it.
-LOOSE_SCRIPTS := $(addprefix commands/internal/modules/,auto-updates/after.sh firewall/firewall.sh pull/pull.sh)
+LOOSE_SCRIPTS := $(addprefix commands/modules/,auto-updates/after.sh firewall/firewall.sh pull/pull.sh)
 
 shellcheck: ## check the modules' scripts; on Debian or Ubuntu, it fetches shellcheck if that is missing
-	@.ci/shellcheck --severity=warning $(filter-out $(LOOSE_SCRIPTS),$(wildcard commands/internal/modules/*/*.sh commands/internal/sandbox/*.sh))
+	@.ci/shellcheck --severity=warning $(filter-out $(LOOSE_SCRIPTS),$(wildcard commands/modules/*/*.sh commands/testcmd/sandbox/*.sh))
 	@.ci/shellcheck --severity=warning --exclude=SC2046,SC2125,SC2154,SC2174,SC2254 $(LOOSE_SCRIPTS)
 
 deadcode: ## list the functions that neither golem nor a test can reach, and fail if there is one
@@ -154,7 +154,7 @@ lint: cross workflows shellcheck deadcode ## other systems, the workflows, the m
 
 fmt: ## lay out the Go sources and the example scrolls
 	$(GO) run $(GOFUMPT) -w .
-	$(GO) run . fmt --recursive examples commands/internal/modules
+	$(GO) run . fmt --recursive examples commands/modules
 
 fuzz: ## every fuzz target for a minute
 	@grep -rhoE --include='*_test.go' '^func Fuzz[A-Za-z0-9_]+' . | sort -u | sed 's/^func //' | while read -r target; do \
@@ -185,11 +185,11 @@ search: tools build ## the laws with new seeds, FOR some time; no gate
 	@$(RUNNER) -using '$(LAWS)' -for $(FOR) -run '$(value RUN)' $(PKG) -- $(QUICK)
 
 # MUTATED are the packages whose faults can harm a host.
-MUTATED := ./plan ./apply ./state ./reconcilers/paths/... ./reconcilers/units ./commands/internal/rollout
+MUTATED := ./plan ./apply ./state ./reconcilers/kinds/file/... ./reconcilers/kinds/service ./commands/fleet/rollout
 MUTANTS := 40
 
 # The nearest and quickest tests come first. Those of scrolls stand below MUTATED.
-mutants: PKG := ./state/... ./commands/internal/rollout ./reconcilers/paths/... ./reconcilers/units/... ./plan/... ./apply/... \
+mutants: PKG := ./state/... ./commands/fleet/rollout ./reconcilers/kinds/file/... ./reconcilers/kinds/service/... ./plan/... ./apply/... \
 	./reconcilers/... ./commands/... ./internal/... ./e2e/... ./docs/... .
 mutants: ## draw MUTANTS small changes to MUTATED by GOLEM_SEED, and list those that make test does not notice; no gate
 	@GOLEM_HOSTS= GOLEM_SEED= $(GO) run ./e2e/internal/mutants -n $(MUTANTS) -seed $(or $(GOLEM_SEED),1) -only '$(ONLY)' -run '$(value RUN)' -in '$(MUTATED)' $(PKG) -- -ldflags="$(STRIP)" $(PLAIN) $(ROOMY)

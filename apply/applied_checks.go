@@ -8,8 +8,8 @@ import (
 	"maps"
 	"slices"
 
-	"golem/internal/firstboot"
 	"golem/plan"
+	"golem/plan/firstboot"
 	"golem/scrolls"
 	"golem/state"
 )

@@ -6,12 +6,11 @@ import (
 	"errors"
 	"time"
 
-	"golem/apply/internal/kernellog"
-	"golem/internal/apparmor"
-	"golem/internal/unanswered"
+	"golem/apply/kernellog"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
+	"golem/reconcilers/system/apparmor"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -120,7 +119,7 @@ func (e *engine) run(ctx context.Context) (*Report, error) {
 func (e *engine) change(ctx context.Context) (*Report, error) {
 	undoesUpgrade := e.plan.Upgrade != nil && e.plan.Upgrade.Back
 	if e.Back != nil || e.Destroy || undoesUpgrade {
-		ctx = unanswered.InUndo(ctx)
+		ctx = host.InUndo(ctx)
 	}
 	e.kernelLog = kernellog.Follow(e.Host)
 	if err := apparmor.Of(e.Host).Look(); err != nil {

@@ -6,12 +6,11 @@ import (
 	"fmt"
 	"slices"
 
-	"golem/internal/batching"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
+	"golem/reconcilers/host/replace"
 	"golem/reconcilers/port"
-	"golem/reconcilers/swap"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -102,7 +101,7 @@ func (x *executor) applyTurns(ctx context.Context, b *batch) (failed int, err er
 	}
 	failed, err = b.reconciler.Enact(ctx, x.world, x.store, b.turns[b.applied:])
 	failed += b.applied
-	if partial, ok := errors.AsType[*batching.PartialError](err); ok {
+	if partial, ok := errors.AsType[*port.PartialError](err); ok {
 		b.applied = failed
 		return failed, partial.Err
 	}
@@ -323,7 +322,7 @@ func (x *executor) replanBatch(ctx context.Context, b *batch) ([]*port.Turn, err
 	}
 	if now, ok := turns[0].BatchPlan.(port.Sight); ok && len(turns) == len(b.planned) && !slices.ContainsFunc(b.planned, isDeferred) {
 		if approved := b.planned[0].BatchPlan; approved != nil && !now.Same(approved) && !x.isPlannedElsewhere(now) {
-			return turns, batchError(turns, fmt.Errorf("apply %s: %w", keyOfTurn(turns[0]), swap.ErrMoved))
+			return turns, batchError(turns, fmt.Errorf("apply %s: %w", keyOfTurn(turns[0]), replace.ErrMoved))
 		}
 	}
 	for _, t := range turns { // steps that remove by-products, like parent directories, have no leaf yet
@@ -385,7 +384,7 @@ func (x *executor) replanTurn(ctx context.Context, b *batch, planned *port.Turn)
 		return t, err
 	}
 	if !isSubstitute && x.changes.changedExternally(x.plan, planned, t) {
-		return t, fmt.Errorf("apply %s: %w", keyOfTurn(planned), swap.ErrMoved)
+		return t, fmt.Errorf("apply %s: %w", keyOfTurn(planned), replace.ErrMoved)
 	}
 	return t, b.reconciler.Prepare(x.world, t)
 }

@@ -8,11 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"golem/internal/boot"
 	"golem/plan"
-	"golem/reconcilers/checks"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/verify/checks"
 	"golem/state"
 )
 
@@ -104,7 +103,7 @@ type breakReview struct {
 
 // StillBroken returns the remembered checks that still fail. ignored has the patterns of ignore_checks.
 func StillBroken(ctx context.Context, j *state.Reader, h *host.Host, snap *state.Snapshot, ignored []string) ([]Break, error) {
-	if !snap.HasBreaks || !boot.IsUp(h) {
+	if !snap.HasBreaks || !h.IsUp() {
 		return nil, nil
 	}
 	review, err := reviewBreaks(ctx, j, h, snap, ignored, func(string, int) bool { return false })
@@ -182,7 +181,7 @@ func (r *breakReview) add(lineage string, run breakingRun, f checks.Failure) {
 // apply with nothing to do, and a run whose own recovery has left them broken.
 func (e *engine) reportBreaks(ctx context.Context) error {
 	r := e.report
-	if !e.plan.HasBreaks() || !boot.IsUp(e.Host) || ctx.Err() != nil {
+	if !e.plan.HasBreaks() || !e.Host.IsUp() || ctx.Err() != nil {
 		return nil
 	}
 	policy, err1 := runPolicy(e.Options, e.plan)

@@ -3,7 +3,6 @@ package apply
 import (
 	"slices"
 
-	"golem/internal/traits"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -32,7 +31,7 @@ func newChangeTracker() changeTracker {
 func (s *changeTracker) recordTurns(turns []*port.Turn) {
 	for _, t := range turns {
 		s.programsRan = s.programsRan || t.RunsPrograms
-		isOtherUndo := t.Removes() && !traits.OfSort(t.Sort).IsPackage
+		isOtherUndo := t.Removes() && !port.TraitsOfSort(t.Sort).IsPackage
 		s.undidProgram = s.undidProgram || (isOtherUndo && t.RunsPrograms)
 		s.hasDeviated = s.hasDeviated || !changesOnlyPlainPath(t)
 		for _, name := range t.Touched() {

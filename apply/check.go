@@ -6,11 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"golem/internal/traits"
 	"golem/plan"
 	"golem/reconcilers"
-	"golem/reconcilers/checks"
 	"golem/reconcilers/port"
+	"golem/reconcilers/verify/checks"
 )
 
 // A check must judge the new server, but old workers and caches go on answering for a while after a change. So a pass
@@ -25,7 +24,7 @@ type lastChanges struct {
 // recordChanges records the time of applied turns, unless their kind watches by itself.
 func (x *executor) recordChanges(leaf string, turns []*port.Turn) {
 	for _, t := range turns {
-		kind := traits.Of(keyOfTurn(t).Kind())
+		kind := port.TraitsOf(keyOfTurn(t).Kind())
 		if (t.Acts || t.Deferred != nil) && !kind.WatchesStarts {
 			x.recordChange(leaf, kind.Images != nil || slices.ContainsFunc(t.Units, loadsSettings))
 		}

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"golem/internal/triggers"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/triggers"
 	"golem/scrolls"
 	"golem/state"
 )

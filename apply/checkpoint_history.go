@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"golem/internal/datahistory"
 	"golem/plan"
 	"golem/reconcilers"
+	"golem/reconcilers/data/history"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -20,8 +20,8 @@ import (
 type checkpointHistory struct {
 	revisionList
 	journal   checkpointReader
-	data      *datahistory.History
-	upgrades  *datahistory.History
+	data      *history.History
+	upgrades  *history.History
 	lineage   string
 	hasOthers bool     // the journal has other scrolls, so a command needs --name
 	targets   []string // the values of --target; none selects all leaves
@@ -34,10 +34,10 @@ type checkpointReader interface {
 
 // readCheckpointHistory reads no revisions for a scroll without checkpoints.
 func readCheckpointHistory(journal checkpointReader, on *host.Host, lineage string) (checkpointHistory, error) {
-	all, err := datahistory.ReadAll(journal, reconcilers.CheckpointsOn(on))
-	data := datahistory.Find(all, lineage)
+	all, err := history.ReadAll(journal, reconcilers.CheckpointsOn(on))
+	data := history.Find(all, lineage)
 	h := checkpointHistory{revisionList: revisionList{journal, data.Revisions}, journal: journal, data: data, lineage: lineage}
-	h.upgrades = datahistory.Find(all, port.UpgradeLineage)
+	h.upgrades = history.Find(all, port.UpgradeLineage)
 	if err != nil || len(data.Checkpoints) == 0 {
 		return h, err
 	}

@@ -3,8 +3,8 @@ package apply
 import (
 	"errors"
 
-	"golem/internal/datahistory"
 	"golem/reconcilers"
+	"golem/reconcilers/data/history"
 	"golem/reconcilers/port"
 )
 
@@ -17,8 +17,8 @@ type checkpointSweeper struct {
 func (e *engine) sweeper() checkpointSweeper { return checkpointSweeper{&e.Options, e.report} }
 
 // sweep calls remove with the extra checkpoints as they are now.
-func (s checkpointSweeper) sweep(remove func(*datahistory.Retention) error) {
-	r, err := datahistory.ReadRetention(s.Journal, reconcilers.CheckpointsOn(s.Host))
+func (s checkpointSweeper) sweep(remove func(*history.Retention) error) {
+	r, err := history.ReadRetention(s.Journal, reconcilers.CheckpointsOn(s.Host))
 	if err == nil {
 		err = remove(r)
 	}
@@ -39,13 +39,13 @@ func (s checkpointSweeper) mayDeleteBeforePlan() bool { return s.Back == nil && 
 // trimFullDisks runs before the plan, which may need room too.
 func (s checkpointSweeper) trimFullDisks() {
 	if s.mayDeleteBeforePlan() {
-		s.sweep((*datahistory.Retention).TrimFullDisks)
+		s.sweep((*history.Retention).TrimFullDisks)
 	}
 }
 
 // makeRoomForPlan is makeRoomAfter for the error of a plan, which may be nil.
 func (s checkpointSweeper) makeRoomForPlan(failure error) bool {
-	if refusal, isRefusal := errors.AsType[*datahistory.PlanError](failure); isRefusal {
+	if refusal, isRefusal := errors.AsType[*history.PlanError](failure); isRefusal {
 		failure = refusal.Lack
 	}
 	return s.mayDeleteBeforePlan() && s.makeRoomAfter(failure)
@@ -53,15 +53,15 @@ func (s checkpointSweeper) makeRoomForPlan(failure error) bool {
 
 // trim runs after the commit.
 func (s checkpointSweeper) trim() {
-	s.sweep(func(r *datahistory.Retention) error { return r.Trim(s.Now()) })
+	s.sweep(func(r *history.Retention) error { return r.Trim(s.Now()) })
 }
 
 // makeRoomAfter reports whether it has deleted checkpoints that took the room which some failed work lacked.
 func (s checkpointSweeper) makeRoomAfter(failure error) (hasDeleted bool) {
-	if !datahistory.LacksRoom(failure) {
+	if !history.LacksRoom(failure) {
 		return false
 	}
-	s.sweep(func(r *datahistory.Retention) (err error) {
+	s.sweep(func(r *history.Retention) (err error) {
 		hasDeleted, err = r.MakeRoomAfter(failure)
 		return err
 	})

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"golem/reconcilers"
-	"golem/reconcilers/facts"
+	"golem/reconcilers/system/facts"
 	"golem/scrolls"
 	"golem/state"
 )

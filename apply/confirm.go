@@ -10,12 +10,11 @@ import (
 	"slices"
 	"time"
 
-	"golem/internal/runstate"
 	"golem/plan"
 	"golem/reconcilers"
-	"golem/reconcilers/checks"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/verify/checks"
 	"golem/state"
 )
 
@@ -58,7 +57,7 @@ func (e *engine) armRollback(ctx context.Context) error {
 
 // testRebootCopy refuses a run with --reboot, unless systemd can run the copy of golem that would roll it back after the boot.
 func (e *engine) testRebootCopy(ctx context.Context) error {
-	program := runstate.Of(e.Host).RebootProgram
+	program := e.Host.Run.RebootProgram
 	if program == "" {
 		return nil
 	}

@@ -4,8 +4,8 @@ import (
 	"encoding/json"
 	"slices"
 
-	"golem/internal/due"
 	"golem/plan"
+	"golem/reconcilers/port/due"
 	"golem/state"
 )
 

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"golem/internal/due"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/due"
 	"golem/state"
 )
 

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/pattern"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
-	"golem/scrolls/pattern"
 	"golem/state"
 )
 

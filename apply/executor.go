@@ -4,10 +4,10 @@ import (
 	"context"
 	"slices"
 
-	"golem/internal/due"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/due"
 	"golem/scrolls"
 )
 

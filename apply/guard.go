@@ -8,13 +8,11 @@ import (
 	"slices"
 	"strings"
 
-	"golem/internal/boot"
 	"golem/internal/lists"
-	"golem/internal/traits"
 	"golem/plan"
 	"golem/reconcilers"
-	"golem/reconcilers/checks"
 	"golem/reconcilers/port"
+	"golem/reconcilers/verify/checks"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -76,7 +74,7 @@ func runPolicy(o Options, p *plan.Plan) (scrolls.Policy, error) {
 
 // recordBaseline records which checks pass, if the run will change a booted host.
 func (g *healthGuard) recordBaseline(ctx context.Context, o Options) error {
-	if !boot.IsUp(g.host) {
+	if !g.host.IsUp() {
 		return nil
 	}
 	scope, changing := healthScope(g.plan)
@@ -360,7 +358,7 @@ func expectedEffects(r *Report) (expected checks.Expected) {
 			expected.Stopped = append(expected.Stopped, t.Resource)
 		case len(t.Set) > 0 && t.Set[0].Attrs["enabled"] == false: // a unit, or a process with its two units
 			expected.Stopped = append(expected.Stopped, t.Resource, t.Resource+".service", t.Resource+".timer")
-		case traits.OfSort(t.Sort).IsPackage && removesPackages(t):
+		case port.TraitsOfSort(t.Sort).IsPackage && removesPackages(t):
 			expected.Removed = append(expected.Removed, t.Resource)
 		case t.Upgrade != nil:
 			expected.Successors, expected.Restarted = t.Upgrade.Successors, append(expected.Restarted, t.Upgrade.Restarted...)

@@ -6,10 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"golem/internal/migrating"
 	"golem/plan"
-	"golem/reconcilers/checks"
 	"golem/reconcilers/port"
+	"golem/reconcilers/verify/checks"
 )
 
 // A rollback only reports the checks that it breaks. The exception is an old version of a package that fails on migrated
@@ -59,7 +58,7 @@ func (g *healthGuard) checkDowngrades(ctx context.Context, leaf string) error {
 func (g *healthGuard) judgeUpgradeRollback(worse []checks.Failure) error {
 	rollback := upgradeOf(g.plan)
 	stopsService := slices.ContainsFunc(worse, func(f checks.Failure) bool { return strings.HasPrefix(f.Check, unitCheckPrefix) })
-	movesData := slices.ContainsFunc(g.plan.Leaves[0].Turns[0].Changes, func(c port.Change) bool { return migrating.MovesData(g.host, c.Key) })
+	movesData := slices.ContainsFunc(g.plan.Leaves[0].Turns[0].Changes, func(c port.Change) bool { return port.MovesData(g.host, c.Key) })
 	if rollback.WayBack == "" && !stopsService && !movesData {
 		return &irreversibleError{&brokenChecksError{broken: worse}, port.WithHint("the old versions stay", "mend the host as it is, or run golem upgrade at a terminal")}
 	}

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"golem/plan"
-	"golem/reconcilers/checks"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/verify/checks"
 	"golem/scrolls"
 	"golem/state"
 )

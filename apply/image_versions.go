@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 
-	"golem/internal/traits"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/state"
@@ -16,8 +15,8 @@ import (
 // git checkout.
 
 // storedImages reads the images from a resource's state in the journal. Most sorts have none.
-func storedImages(sort string, stored json.RawMessage) (traits.ImageIDs, error) {
-	reader := traits.OfSort(sort).Images
+func storedImages(sort string, stored json.RawMessage) (port.ImageIDs, error) {
+	reader := port.TraitsOfSort(sort).Images
 	if reader == nil || len(stored) == 0 {
 		return nil, nil
 	}
@@ -30,14 +29,14 @@ func bringsBackImage(c *port.Change, rollback *state.Step) (bool, error) {
 	if err != nil || undone == nil {
 		return false, err
 	}
-	reader := traits.OfSort(rollback.Sort).Images
+	reader := port.TraitsOfSort(rollback.Sort).Images
 	return undone.ReturnIn(reader.Shown(port.Fields(c.Before)), reader.Shown(port.Fields(c.After))), nil
 }
 
 // pulledVersion returns a text that identifies the new images or undeclared files of an unchanged glyph, or "" if the step
 // brought none.
 func pulledVersion(s *state.Step, g state.StepGlyph) (string, error) {
-	reader := traits.OfSort(s.Sort).Images
+	reader := port.TraitsOfSort(s.Sort).Images
 	isReplaced := s.Status == state.Done && g.Op == state.Replace && g.Old != nil
 	if reader == nil || !isReplaced || s.After == nil {
 		return "", nil

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"golem/plan"
-	"golem/reconcilers/checks"
 	"golem/reconcilers/host"
+	"golem/reconcilers/verify/checks"
 	"golem/scrolls"
 	"golem/state"
 )

@@ -7,11 +7,11 @@ import (
 	"maps"
 	"slices"
 
-	"golem/internal/due"
-	"golem/internal/unanswered"
 	"golem/plan"
 	"golem/reconcilers"
+	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/due"
 	"golem/state"
 )
 
@@ -274,7 +274,7 @@ func (g *leafGroup) commit() error {
 // are then ready to run once more, unless their undo has failed or the run is interrupted.
 func (g *leafGroup) undo(failure error) error {
 	x, first := g.x, g.written[0].leaf.Path
-	ctx, undone := unanswered.InUndo(context.Background()), x.scheduler.beginUndo()
+	ctx, undone := host.InUndo(context.Background()), x.scheduler.beginUndo()
 	var steps []*state.Step
 	for _, w := range g.written {
 		x.report.markUndone(w.leaf.Path, w.done[w.earlier:])

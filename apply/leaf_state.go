@@ -3,8 +3,8 @@ package apply
 import (
 	"time"
 
-	"golem/internal/due"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/due"
 )
 
 // leafState is the part of the executor that belongs to the running leaf. A new field needs no further code.

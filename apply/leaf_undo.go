@@ -7,12 +7,11 @@ import (
 	"maps"
 	"slices"
 
-	"golem/internal/unanswered"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
+	"golem/reconcilers/host/replace"
 	"golem/reconcilers/port"
-	"golem/reconcilers/swap"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -48,7 +47,7 @@ func (run *leafRun) isKept(ctx context.Context) bool {
 }
 
 // undoContext returns the context of an undo, which an interrupt must not end half way.
-func undoContext() context.Context { return unanswered.InUndo(context.Background()) }
+func undoContext() context.Context { return host.InUndo(context.Background()) }
 
 // undoLeaf undoes a leaf's steps, fires its triggers again, and waits for its units and for its turn.
 func (x *executor) undoLeaf(run *leafRun) *leafUndo {
@@ -137,7 +136,7 @@ func (x *executor) retryUnavailableUndos(ctx context.Context, u *undoRequest) er
 // refusedSteps returns the end of a failed batch, from the file that a validate command refused. None of these files
 // was put in place.
 func refusedSteps(batch []*state.Step, failure error) []*state.Step {
-	refused, ok := errors.AsType[*swap.RefusedError](failure)
+	refused, ok := errors.AsType[*replace.RefusedError](failure)
 	for i, s := range batch {
 		if ok && s.Sort == port.PathSort && s.Resource == refused.Path {
 			return batch[i:]

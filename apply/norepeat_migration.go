@@ -17,12 +17,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"golem/internal/migrating"
-	"golem/internal/triggers"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/triggers"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -128,7 +127,7 @@ type migrationLog struct {
 // run is port.World.Migrate.
 func (l migrationLog) run(g *scrolls.Glyph, run func() error) (ran bool, err error) {
 	e := l.e
-	if !migrating.IsMigration(g) {
+	if !port.IsMigration(g) {
 		return true, run()
 	}
 	if l.x.isRefiring {
@@ -213,7 +212,7 @@ func (e *engine) migrationsAfterRun(open []openMigration) []openMigration {
 func leavesOfMigrations(p *plan.Plan) map[scrolls.Key]string {
 	leaves := map[scrolls.Key]string{}
 	add := func(g *scrolls.Glyph, leaf string) {
-		if _, isListed := leaves[g.Key]; !isListed && migrating.IsMigration(g) {
+		if _, isListed := leaves[g.Key]; !isListed && port.IsMigration(g) {
 			leaves[g.Key] = leaf
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"unicode"
 
 	"golem/reconcilers"
-	"golem/reconcilers/checks"
 	"golem/reconcilers/port"
+	"golem/reconcilers/verify/checks"
 	"golem/state"
 )
 

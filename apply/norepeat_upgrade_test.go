@@ -3,7 +3,7 @@ package apply
 import (
 	"testing"
 
-	"golem/reconcilers/checks"
+	"golem/reconcilers/verify/checks"
 )
 
 func TestAFailedRebootBlocksNothingIfTheSameChecksFailAfterTheRollback(t *testing.T) {

@@ -7,13 +7,13 @@ import (
 	"slices"
 	"time"
 
-	"golem/apply/internal/overlap"
-	"golem/internal/due"
+	"golem/apply/overlap"
 	"golem/plan"
 	"golem/reconcilers"
-	"golem/reconcilers/checks"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/due"
+	"golem/reconcilers/verify/checks"
 	"golem/state"
 )
 

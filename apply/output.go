@@ -4,7 +4,7 @@ import (
 	"io"
 	"strings"
 
-	"golem/apply/internal/output"
+	"golem/apply/output"
 	"golem/reconcilers/host"
 	"golem/state"
 )

@@ -8,9 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"golem/internal/datahistory"
-	"golem/internal/traits"
 	"golem/reconcilers"
+	"golem/reconcilers/data/history"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -202,7 +201,7 @@ func releasedCommit(rev *state.Revision) string {
 	return rev.Run.Checkout.Commit
 }
 
-func isAutoRollback(rev *state.Revision) bool { return datahistory.IsAutoRollback(rev) }
+func isAutoRollback(rev *state.Revision) bool { return history.IsAutoRollback(rev) }
 
 // hasFailed reports whether a revision's run failed wholly or partly, or left the host worse.
 func hasFailed(rev *state.Revision) bool {
@@ -345,7 +344,7 @@ func resolvedVersion(g *scrolls.Glyph, record *state.Record) (string, error) {
 	if g == nil || record == nil || len(record.After) == 0 {
 		return "", nil
 	}
-	if isLatest := traits.OfSort(record.Sort).IsPackage && g.Attrs["version"] == "latest"; !isLatest && g.Kind != "git" {
+	if isLatest := port.TraitsOfSort(record.Sort).IsPackage && g.Attrs["version"] == "latest"; !isLatest && g.Kind != "git" {
 		return "", nil
 	}
 	var resolved struct {

@@ -8,14 +8,13 @@ import (
 	"slices"
 	"time"
 
-	"golem/apply/internal/addresses"
-	"golem/internal/firstboot"
-	"golem/internal/migrating"
+	"golem/apply/addresses"
 	"golem/plan"
+	"golem/plan/firstboot"
 	"golem/reconcilers"
-	"golem/reconcilers/checks"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/verify/checks"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -330,7 +329,7 @@ func (pl *planner) compareSaved(planErr error) error {
 		if pl.saved.hasNewRevision { // the journal's differences are already listed
 			compare = plan.MovedOnHost
 		}
-		stale = append(stale, compare(migrating.Excuse(pl.Host, pl.Saved.Prints, prints), prints)...)
+		stale = append(stale, compare(plan.ExcuseSharedMigrations(pl.Host, pl.Saved.Prints, prints), prints)...)
 	} else if wrong, ok := errors.AsType[*scrolls.Diagnostics](planErr); ok { // these errors are new since the plan was saved
 		for _, one := range wrong.Told() {
 			stale = append(stale, "it no longer works: "+one.Detail)

@@ -5,7 +5,6 @@ import (
 	"iter"
 	"slices"
 
-	"golem/internal/batching"
 	"golem/plan"
 	"golem/reconcilers/port"
 	"golem/state"
@@ -14,7 +13,7 @@ import (
 // prefetch lets the kind of a batch download the files of later leaves with its own. done has the leaf's steps so far.
 // If any of them changed more than a path, a service may be down, and must not wait for the downloads of other leaves.
 func (x *executor) prefetch(ctx context.Context, leaf string, first *port.Turn, done []*state.Step) {
-	own, canPrefetch := first.Work.(batching.Prefetcher)
+	own, canPrefetch := first.Work.(port.Prefetcher)
 	if !canPrefetch || slices.ContainsFunc(done, func(s *state.Step) bool { return s.Sort != port.PathSort }) {
 		return
 	}

@@ -9,10 +9,10 @@ import (
 
 	"golem/plan"
 	"golem/reconcilers"
-	"golem/reconcilers/checks"
-	"golem/reconcilers/facts"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/facts"
+	"golem/reconcilers/verify/checks"
 	"golem/scrolls"
 	"golem/state"
 )

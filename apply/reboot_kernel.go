@@ -7,15 +7,15 @@ import (
 	"unicode"
 
 	"golem/plan"
-	"golem/reconcilers/checks"
-	"golem/reconcilers/facts"
 	"golem/reconcilers/host"
+	"golem/reconcilers/system/facts"
+	"golem/reconcilers/verify/checks"
 	"golem/scrolls"
 	"golem/state"
 )
 
 // GRUB can boot a new kernel once, as a trial, and fall back to the old one. This file checks the result of that trial.
-// Package reconcilers/internal/system/grub configures the boot loader.
+// Package reconcilers/system/grub configures the boot loader.
 
 const defaultKernelHint = "until golem tries a newer kernel, or you delete /boot/grub/custom.cfg"
 

@@ -5,12 +5,12 @@ import (
 	"context"
 	"maps"
 
-	"golem/internal/due"
-	"golem/internal/firstboot"
-	"golem/internal/unanswered"
 	"golem/plan"
+	"golem/plan/firstboot"
 	"golem/reconcilers"
+	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/due"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -72,7 +72,7 @@ func (rc *recoverer) undoEarlierRun(ctx context.Context, snap *state.Snapshot, l
 
 // refire fires the triggers that the undone steps had requested. An error comes from the journal.
 func (rc *recoverer) refire(w *port.World, snap *state.Snapshot, stored *dueSet, u *undoRequest) error {
-	ctx := unanswered.InUndo(context.Background())
+	ctx := host.InUndo(context.Background())
 	if _, err := rc.retrier.runForKey(ctx, plan.WaveLeaf, "", func() error { return reconcilers.Flush(ctx, w) }); err != nil {
 		u.failedTriggers = append(u.failedTriggers, failedTrigger{err: err})
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"golem/internal/traits"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -74,7 +73,7 @@ func keepsResource(planned *port.Turn, c port.Change) bool {
 	switch {
 	case planned.Sort == port.UnitSort:
 		return before["active"] == "active"
-	case traits.OfSort(planned.Sort).IsPackage:
+	case port.TraitsOfSort(planned.Sort).IsPackage:
 		return before["version"] != nil
 	}
 	return before != nil

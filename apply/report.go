@@ -8,9 +8,9 @@ import (
 
 	"golem/plan"
 	"golem/reconcilers"
-	"golem/reconcilers/checks"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/verify/checks"
 	"golem/scrolls"
 	"golem/state"
 )

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"golem/internal/due"
+	"golem/reconcilers/port/due"
 	"golem/scrolls"
 )
 

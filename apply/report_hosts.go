@@ -9,12 +9,12 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/pattern"
 	"golem/plan"
-	"golem/reconcilers/checks"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/verify/checks"
 	"golem/scrolls"
-	"golem/scrolls/pattern"
 	"golem/state"
 )
 

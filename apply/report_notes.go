@@ -3,10 +3,9 @@ package apply
 import (
 	"strings"
 
-	"golem/internal/apparmor"
-	"golem/internal/runstate"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/apparmor"
 )
 
 // addClosingNotes adds to the report the events that no leaf reports: kills for memory, denials, unloaded
@@ -28,7 +27,7 @@ func (e *engine) addClosingNotes() {
 	}
 	notes := e.Host.Unanswered.Take(append(failures, r.Notes...)...)
 	notes = append(append(notes, apparmor.Of(e.Host).Unloaded()...), kernel.Kills()...)
-	if err := runstate.Of(e.Host).Unlabelled; err != nil {
+	if err := e.Host.Run.Unlabelled; err != nil {
 		notes = append(notes, "golem could not "+err.Error()+". To correct that, "+port.HintOf(err)+".")
 	}
 	redactEach(&e.Host.Secrets, notes)

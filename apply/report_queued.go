@@ -4,11 +4,11 @@ import (
 	"context"
 	"slices"
 
-	"golem/internal/due"
-	"golem/internal/services"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/reconcilers/port/due"
 )
 
 // markQueuedUnits corrects the report for the units whose stop or restart waits until golem has ended.
@@ -33,7 +33,7 @@ func (e *engine) markQueuedUnits(ctx context.Context) {
 func triggeredEvent(ctx context.Context, h *host.Host, t plan.Trigger, action string) Event {
 	unit := reconcilers.Services.UnitOf(t.Sort, t.Resource)
 	queued, _ := reconcilers.Services.Queued(ctx, h) // markQueuedUnits reports the error
-	if action == due.Restart && slices.ContainsFunc(queued, func(a services.QueuedAction) bool { return a.Unit == unit }) {
+	if action == due.Restart && slices.ContainsFunc(queued, func(a port.QueuedAction) bool { return a.Unit == unit }) {
 		action = "queued the restart of"
 	}
 	return Event{Type: "triggered", Leaf: t.Leaf, Key: string(t.Glyph.Key), Message: action}

@@ -6,9 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"golem/internal/firstboot"
-	"golem/internal/traits"
 	"golem/plan"
+	"golem/plan/firstboot"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -107,7 +106,7 @@ func (r *Report) removedPackagesAgain() bool {
 			continue
 		}
 		for _, t := range leaf.Turns {
-			if !traits.OfSort(t.Sort).IsPackage || len(t.Changes) == 0 || plan.VerbOf(t.Changes[0]) != "install" {
+			if !port.TraitsOfSort(t.Sort).IsPackage || len(t.Changes) == 0 || plan.VerbOf(t.Changes[0]) != "install" {
 				continue
 			}
 			if g := r.glyph(leaf.Path, t.Changes[0].Key); g != nil && g.Outcome == RolledBack {

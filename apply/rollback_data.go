@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"slices"
 
-	"golem/internal/datahistory"
 	"golem/plan"
 	"golem/reconcilers"
+	"golem/reconcilers/data/history"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -100,7 +100,7 @@ func (h checkpointHistory) newMove(back Back) (m *reconcilers.DataMove, note str
 
 // listExtras sets the checkpoints whose room a move may use: all extra ones that the plan neither restores nor recommends.
 func (h checkpointHistory) listExtras(on *host.Host, m *reconcilers.DataMove) error {
-	r, err := datahistory.ReadRetention(h.journal, reconcilers.CheckpointsOn(on))
+	r, err := history.ReadRetention(h.journal, reconcilers.CheckpointsOn(on))
 	needed := slices.Concat(m.Sources, h.otherUpdates(m))
 	m.Extras = slices.DeleteFunc(r.Extras, func(extra *reconcilers.Checkpoint) bool {
 		return slices.ContainsFunc(needed, func(c *reconcilers.Checkpoint) bool { return c.ID == extra.ID })
@@ -174,7 +174,7 @@ func (e *engine) beginMove(ctx context.Context, m *reconcilers.DataMove) error {
 		}
 	}
 	store := reconcilers.CheckpointsIn(e.world)
-	e.sweeper().sweep(func(r *datahistory.Retention) error { return r.Delete(m.Evicted, datahistory.NeededRoom) })
+	e.sweeper().sweep(func(r *history.Retention) error { return r.Delete(m.Evicted, history.NeededRoom) })
 	setVersions(e.plan, m.Displaced...)
 	m.Started = e.Now()
 	m.RunStarted = cmp.Or(e.record.Started, m.Started)

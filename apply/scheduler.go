@@ -8,8 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"golem/apply/internal/overlap"
-	"golem/internal/services"
+	"golem/apply/overlap"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -44,7 +43,7 @@ type task struct {
 
 	interruptErr func() error       // the Err method of the present wait's context
 	units        []port.StartedUnit // the units of the present watch
-	down         services.Down      // the latest answer about those units
+	down         port.DownUnit      // the latest answer about those units
 	listensAgain bool
 	isUndoing    bool
 }

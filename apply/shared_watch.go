@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"golem/internal/services"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -31,7 +30,7 @@ type watchedAction struct {
 	// end gets the final result of an action whose run has succeeded.
 	end func(error)
 
-	before services.Server
+	before port.Server
 }
 
 // do runs an action, and returns its error. It first ends the watch if the action is not about a unit, and so may need the
@@ -62,7 +61,7 @@ func (s *sharedWatch) do(ctx context.Context, a *watchedAction) error {
 	return err
 }
 
-func (s *sharedWatch) reliesOn(server services.Server) bool {
+func (s *sharedWatch) reliesOn(server port.Server) bool {
 	return server.Listens() && slices.ContainsFunc(s.watched, func(a *watchedAction) bool {
 		return server.MayStandIn(a.before) || server.MayStandIn(reconcilers.Services.ServerOf(s.world.Host, a.before.Unit))
 	})

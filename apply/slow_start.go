@@ -7,25 +7,24 @@ import (
 	"slices"
 	"time"
 
-	"golem/internal/services"
 	"golem/plan"
 	"golem/reconcilers"
-	"golem/reconcilers/checks"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/verify/checks"
 	"golem/scrolls"
 )
 
 // slowStarts tells a server that is still starting from one that is broken, so that a check can wait for the first. A
 // nil *slowStarts knows no server.
 type slowStarts struct {
-	since  time.Duration              // the host's uptime before the first start
-	before map[string]services.Server // by unit
+	since  time.Duration          // the host's uptime before the first start
+	before map[string]port.Server // by unit
 }
 
 // recordServers notes where the units listen, before anything starts or restarts them.
 func recordServers(h *host.Host, units []string) *slowStarts {
-	s := &slowStarts{since: checks.Uptime(h), before: map[string]services.Server{}}
+	s := &slowStarts{since: checks.Uptime(h), before: map[string]port.Server{}}
 	for _, unit := range units {
 		if _, isKnown := s.before[unit]; !isKnown {
 			s.before[unit] = reconcilers.Services.ServerOf(h, unit)
@@ -36,9 +35,9 @@ func recordServers(h *host.Host, units []string) *slowStarts {
 
 // unrecordedServers is for units that have started since an uptime, and whose earlier sockets nobody has noted.
 func unrecordedServers(since time.Duration, units []string) *slowStarts {
-	s := &slowStarts{since: since, before: map[string]services.Server{}}
+	s := &slowStarts{since: since, before: map[string]port.Server{}}
 	for _, unit := range units {
-		s.before[unit] = services.Server{Unit: unit, IsDown: true}
+		s.before[unit] = port.Server{Unit: unit, IsDown: true}
 	}
 	return s
 }
@@ -55,7 +54,7 @@ func unitsStartedBy(p *plan.Plan) (units []string) {
 }
 
 // find returns a unit that was started, still runs, and has not yet opened the socket that a failed check may need.
-func (s *slowStarts) find(ctx context.Context, w *port.World, failure error) (starting services.Server, exists bool) {
+func (s *slowStarts) find(ctx context.Context, w *port.World, failure error) (starting port.Server, exists bool) {
 	refused, units := checks.RefusedPort(failure), slices.Sorted(maps.Keys(s.before))
 	if at := slices.IndexFunc(units, func(unit string) bool { return s.before[unit].HasPort(refused) }); at >= 0 {
 		units = units[at : at+1]
@@ -68,7 +67,7 @@ func (s *slowStarts) find(ctx context.Context, w *port.World, failure error) (st
 			return now, true
 		}
 	}
-	return services.Server{}, false
+	return port.Server{}, false
 }
 
 // attempt makes one attempt at a check. While the check fails and a unit is starting, it asks again, until the unit has

@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"slices"
 
-	"golem/internal/due"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/due"
 	"golem/scrolls"
 )
 

@@ -3,9 +3,9 @@ package apply
 import (
 	"slices"
 
-	"golem/internal/due"
 	"golem/plan"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/due"
 	"golem/state"
 )
 

@@ -10,12 +10,11 @@ import (
 	"strings"
 	"time"
 
-	"golem/internal/apparmor"
-	"golem/internal/unanswered"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/apparmor"
 	"golem/state"
 )
 
@@ -389,7 +388,7 @@ func causeOfAutoRollback(rev *state.Revision) undoCause {
 
 // context returns the context for an undo. Only a recovery may be cancelled.
 func (c undoCause) context(ctx context.Context) context.Context {
-	ctx = unanswered.InUndo(ctx)
+	ctx = host.InUndo(ctx)
 	if c == causeCrash || c == causeEarlierUndoFailed {
 		return ctx
 	}

@@ -5,10 +5,10 @@ import (
 	"maps"
 	"slices"
 
-	"golem/internal/readback"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/readback"
 	"golem/state"
 )
 

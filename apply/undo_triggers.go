@@ -6,11 +6,11 @@ import (
 	"maps"
 	"slices"
 
-	"golem/internal/due"
-	"golem/internal/unanswered"
 	"golem/plan"
 	"golem/reconcilers"
+	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/due"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -69,7 +69,7 @@ func (r refiring) run() {
 			}
 		}
 		ran := false
-		err := r.undo.watch.do(unanswered.InUndo(context.Background()), &watchedAction{
+		err := r.undo.watch.do(host.InUndo(context.Background()), &watchedAction{
 			key: t.Glyph.Key, sort: t.Sort, resource: t.Resource, end: end,
 			run: func() (err error) {
 				ran, err = r.fire(t)
@@ -148,7 +148,7 @@ func (x *executor) refireLeaf(ctx context.Context, leaf string, u *undoRequest, 
 
 // newRefiring returns the refiring of triggers after an undo in this run.
 func (x *executor) newRefiring(u *undoRequest, triggers []plan.Trigger) refiring {
-	ctx := unanswered.InUndo(context.Background())
+	ctx := host.InUndo(context.Background())
 	return refiring{
 		undo: u, triggers: triggers, restored: u.steps, succeeded: x.triggers.markFired,
 		ranBefore: func(scrolls.Key) bool { return false },

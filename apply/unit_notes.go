@@ -1,8 +1,8 @@
 package apply
 
 import (
-	"golem/internal/due"
 	"golem/reconcilers/host"
+	"golem/reconcilers/port/due"
 	"golem/state"
 )
 

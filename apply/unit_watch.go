@@ -5,11 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"golem/internal/due"
-	"golem/internal/runstate"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/due"
 	"golem/scrolls"
 )
 
@@ -30,7 +29,7 @@ type unitWatch struct {
 // beginUnitWatch lets the leaf continue while its started units are watched. A leaf with on_exhaust = "keep" waits for
 // each unit instead, because changes made after a failing unit would be kept.
 func (x *executor) beginUnitWatch(policy scrolls.Policy) {
-	runstate.Of(x.world.Host).PendingStops = nil // left by a leaf that failed
+	x.world.Host.Run.PendingStops = nil // left by a leaf that failed
 	if policy.OnExhaust != "keep" {
 		x.world.Started, x.watch = &port.StartedUnits{}, unitWatch{}
 	}
@@ -151,7 +150,7 @@ func onlyWritesOrStops(batch []*port.Turn) bool {
 
 // awaitStops watches together that the units which the leaf has stopped stay down.
 func (x *executor) awaitStops(ctx context.Context, leaf string) error {
-	run := runstate.Of(x.world.Host)
+	run := x.world.Host.Run
 	stops := run.PendingStops
 	if len(stops) == 0 {
 		return nil

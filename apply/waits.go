@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"golem/internal/services"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
@@ -64,7 +63,7 @@ func (s *scheduler) awaitStarted(ctx context.Context, w *port.World, waited time
 	if waited < w.UpTime {
 		defer reconcilers.Services.Announce(w)()
 	}
-	t.units, t.down = w.Started.Units, services.Down{}
+	t.units, t.down = w.Started.Units, port.DownUnit{}
 	t.Watch(s.now()-waited, w.UpTime)
 	if err := s.suspend(ctx); err != nil {
 		return t.units[0], err

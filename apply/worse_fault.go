@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"golem/plan"
-	"golem/reconcilers/checks"
 	"golem/reconcilers/port"
+	"golem/reconcilers/verify/checks"
 	"golem/state"
 )
 

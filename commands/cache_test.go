@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"golem/commands/internal/runcmd"
+	"golem/commands/runcmd"
 	"golem/e2e/steady"
 
 	"golang.org/x/sys/unix"

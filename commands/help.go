@@ -12,17 +12,17 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"golem/commands/internal/command"
-	"golem/commands/internal/display"
-	"golem/commands/internal/fleet"
-	"golem/commands/internal/help"
-	"golem/commands/internal/load"
-	"golem/commands/internal/ui"
+	"golem/commands/command"
+	"golem/commands/display"
+	"golem/commands/fleet"
+	"golem/commands/help"
+	"golem/commands/load"
+	"golem/commands/ui"
 	"golem/docs"
+	"golem/internal/pattern"
 	"golem/plan"
 	"golem/reconcilers/port"
 	"golem/scrolls"
-	"golem/scrolls/pattern"
 	"golem/state"
 )
 

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"golem/commands/internal/command"
+	"golem/commands/command"
 	"golem/e2e/steady"
 )
 

@@ -55,9 +55,9 @@ import (
 	"github.com/urfave/cli/v3"
 	"golang.org/x/sys/unix"
 
-	"golem/commands/internal/command"
-	"golem/commands/internal/help"
-	"golem/commands/internal/ui"
+	"golem/commands/command"
+	"golem/commands/help"
+	"golem/commands/ui"
 	"golem/reconcilers"
 )
 

@@ -5,8 +5,8 @@ import (
 	"os"
 	"strings"
 
-	"golem/commands/internal/command"
-	"golem/commands/internal/notes"
+	"golem/commands/command"
+	"golem/commands/fleet/notes"
 )
 
 // noteRejectedApply notes an apply with an invalid command line as failed, because a script's rollback follows it like

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"golem/commands"
-	"golem/commands/internal/command"
-	"golem/commands/internal/runcmd"
+	"golem/commands/command"
+	"golem/commands/runcmd"
 	"golem/scrolls"
 	"golem/state"
 )

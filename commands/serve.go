@@ -8,10 +8,10 @@ import (
 	"os"
 	"path/filepath"
 
-	"golem/commands/internal/command"
-	"golem/commands/internal/fleet"
-	"golem/commands/internal/load"
-	"golem/commands/internal/ui"
+	"golem/commands/command"
+	"golem/commands/fleet"
+	"golem/commands/load"
+	"golem/commands/ui"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"golem/commands/internal/ui"
+	"golem/commands/ui"
 )
 
 // helpOf is what a command's --help says.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"golem/commands/internal/command"
-	"golem/commands/internal/help"
+	"golem/commands/command"
+	"golem/commands/help"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )

@@ -3,9 +3,9 @@ package plan
 import (
 	"slices"
 
-	"golem/internal/due"
-	"golem/reconcilers/checks"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/due"
+	"golem/reconcilers/verify/checks"
 	"golem/scrolls"
 	"golem/state"
 )

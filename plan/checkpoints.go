@@ -7,10 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"golem/internal/datahistory"
-	"golem/internal/migrating"
-	"golem/plan/internal/layout"
+	"golem/plan/layout"
 	"golem/reconcilers"
+	"golem/reconcilers/data/history"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -26,7 +25,7 @@ func (pl *planner) listCheckpoints() {
 	}
 	for _, leaf := range pl.plan.Leaves {
 		for _, t := range leaf.Turns {
-			if upgrade, isUpgrade := t.Work.(migrating.Upgrade); isUpgrade {
+			if upgrade, isUpgrade := t.Work.(port.UpgradeWork); isUpgrade {
 				pl.listUpgradeCheckpoints(t, upgrade)
 			}
 			if len(t.Set) == 0 || !reconcilers.WantsCheckpoint(pl.World, t.Set[0]) {
@@ -133,7 +132,7 @@ func (pl *planner) listRestores(m *reconcilers.DataMove) error {
 		pl.plan.Checkpoints[i].Stays = append([]string{}, present.Stays...)
 	}
 	for _, c := range m.Evicted {
-		pl.World.Notes = append(pl.World.Notes, fmt.Sprintf("To make room, golem first deletes the checkpoint %s.", datahistory.Describe(c)))
+		pl.World.Notes = append(pl.World.Notes, fmt.Sprintf("To make room, golem first deletes the checkpoint %s.", history.Describe(c)))
 	}
 	return err
 }

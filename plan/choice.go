@@ -7,7 +7,7 @@ import (
 	"path"
 	"slices"
 
-	"golem/internal/firstboot"
+	"golem/plan/firstboot"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/scrolls"

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"golem/plan/internal/layout"
-	"golem/reconcilers/facts"
+	"golem/plan/layout"
+	"golem/reconcilers/system/facts"
 	"golem/scrolls"
 )
 

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"golem/internal/triggers"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/triggers"
 	"golem/scrolls"
 	"golem/state"
 )

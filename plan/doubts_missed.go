@@ -5,8 +5,8 @@ import (
 	"path"
 	"slices"
 
-	"golem/internal/triggers"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/triggers"
 	"golem/scrolls"
 )
 

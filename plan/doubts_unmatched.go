@@ -9,11 +9,10 @@ import (
 
 	"github.com/agext/levenshtein"
 
-	"golem/internal/traits"
-	"golem/internal/triggers"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/triggers"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -104,7 +103,7 @@ func (k *knownKeys) mayContain(text string) bool {
 	}
 	file, isFile := strings.CutPrefix(text, "file:")
 	isEdited := func(kind string) bool { return mayBeKey(kind + ":" + file) }
-	return mayBeKey(text) || (isFile && slices.ContainsFunc(traits.KindsWith(traits.EditsFile), isEdited))
+	return mayBeKey(text) || (isFile && slices.ContainsFunc(port.KindsWith(port.EditsFile), isEdited))
 }
 
 func (k *knownKeys) whyPathIsUnmatched(t declaredTrigger, watched string) string {

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/pattern"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
-	"golem/scrolls/pattern"
 	"golem/state"
 )
 
@@ -227,4 +227,23 @@ func (e *StaleError) Hint() string {
 		return "run golem apply again; data that changes all the time, like a clock, is nothing to make a scroll of"
 	}
 	return "make a new one with golem plan --out"
+}
+
+// ExcuseSharedMigrations returns the approved fingerprints, without the differences from the present ones that another host's
+// migration explains. A guard like `unless` may ask the shared database, and then answers differently on all later hosts.
+func ExcuseSharedMigrations(h *host.Host, approved, present []Fingerprint) []Fingerprint {
+	records := h.Run.SharedMigrations
+	if len(records) == 0 || len(approved) != len(present) {
+		return approved
+	}
+	excused := slices.Clone(approved)
+	last := len(excused) - 1 // this fingerprint covers the triggers, which may follow the migration
+	for i := range approved {
+		was, now := approved[i], present[i]
+		hasOtherAnswer := now.Name == was.Name && now.Record == was.Record && now.Seen != was.Seen
+		if hasOtherAnswer && slices.Contains(records, was.Name) {
+			excused[i], excused[last] = present[i], present[last]
+		}
+	}
+	return excused
 }

@@ -3,7 +3,7 @@ package plan
 import (
 	"io"
 
-	"golem/plan/internal/markup"
+	"golem/plan/markup"
 	"golem/reconcilers/port"
 )
 

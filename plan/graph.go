@@ -5,7 +5,7 @@ import (
 	"io"
 	"slices"
 
-	"golem/plan/internal/markup"
+	"golem/plan/markup"
 	"golem/state"
 )
 

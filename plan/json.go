@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"golem/internal/firstboot"
+	"golem/plan/firstboot"
 	"golem/reconcilers"
-	"golem/reconcilers/facts"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/facts"
 	"golem/state"
 )
 

@@ -11,12 +11,11 @@ import (
 	"slices"
 	"strings"
 
-	"golem/internal/boot"
-	"golem/internal/due"
-	"golem/internal/firstboot"
+	"golem/plan/firstboot"
 	"golem/reconcilers"
-	"golem/reconcilers/facts"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/due"
+	"golem/reconcilers/system/facts"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -105,7 +104,7 @@ func Make(in Input) (*Plan, error) {
 		head.Source, head.LastSource = in.Source, last.Source
 	}
 	head.Data, head.Reboot = dataViews(in.Scroll), facts.WantsReboot(in.World.Host)
-	head.NotBooted = boot.IsAhead(in.World.Host)
+	head.NotBooted = in.World.Host.IsAhead()
 	in.announceData()
 	if in.Back != nil {
 		head.Back, in.World.RollsBack, in.World.TakenBack = in.Back.Revision, true, in.Back.Since

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"golem/internal/due"
-	"golem/internal/firstboot"
+	"golem/plan/firstboot"
 	"golem/reconcilers"
-	"golem/reconcilers/facts"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/due"
+	"golem/reconcilers/system/facts"
 	"golem/scrolls"
 	"golem/state"
 )

@@ -5,7 +5,7 @@ import (
 	"io"
 	"time"
 
-	"golem/plan/internal/layout"
+	"golem/plan/layout"
 )
 
 // A Style holds the options for text output.

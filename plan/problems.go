@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"golem/internal/datahistory"
+	"golem/reconcilers/data/history"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -51,7 +51,7 @@ func (p *problems) markUnavailable(keys ...scrolls.Key) {
 
 // noteLackOfRoom remembers err if a full disk has caused it.
 func (p *problems) noteLackOfRoom(err error) {
-	if datahistory.LacksRoom(err) {
+	if history.LacksRoom(err) {
 		p.lackOfRoom = err
 	}
 }
@@ -68,7 +68,7 @@ func (p *problems) combined(ctx context.Context, scroll *scrolls.Scroll) error {
 		err = p.wrapIfUnavailable(errors.Join(scroll.Diagnose(p.placed...), p.unplaced))
 	}
 	if err != nil && p.lackOfRoom != nil {
-		return &datahistory.PlanError{Err: err, Lack: p.lackOfRoom}
+		return &history.PlanError{Err: err, Lack: p.lackOfRoom}
 	}
 	return err
 }

@@ -1,9 +1,9 @@
 package plan
 
 import (
-	"golem/internal/apparmor"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/apparmor"
 )
 
 // describeUnload says in the plan that the removal of a file also unloads its AppArmor profile.

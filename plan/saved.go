@@ -14,7 +14,6 @@ import (
 
 	"filippo.io/age"
 
-	"golem/internal/privilege"
 	"golem/reconcilers/host"
 	"golem/scrolls"
 )
@@ -188,7 +187,7 @@ func save(file string, head SavedHead, body SavedBody, key SealKey) error {
 		return errors.New("something else is there already, and stays")
 	}
 	return host.ReplaceFile(file, ".golem-plan-*", func(tmp *os.File) error {
-		return errors.Join(writePlanFile(tmp, head, body, key), privilege.GiveToSudoCaller(tmp), tmp.Sync())
+		return errors.Join(writePlanFile(tmp, head, body, key), host.GiveToSudoCaller(tmp), tmp.Sync())
 	})
 }
 

@@ -3,9 +3,9 @@ package plan
 import (
 	"slices"
 
-	"golem/internal/due"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/due"
 	"golem/scrolls"
 	"golem/state"
 )

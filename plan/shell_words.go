@@ -7,12 +7,12 @@ import (
 	"strconv"
 	"strings"
 
+	"golem/internal/pattern"
 	"golem/reconcilers"
-	"golem/reconcilers/checks"
-	"golem/reconcilers/facts"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/facts"
+	"golem/reconcilers/verify/checks"
 	"golem/scrolls"
-	"golem/scrolls/pattern"
 )
 
 // This file warns of a command that is written as a list, but has words that only a shell understands, and of a shell line

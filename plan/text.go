@@ -8,7 +8,7 @@ import (
 
 	"github.com/mattn/go-runewidth"
 
-	"golem/plan/internal/layout"
+	"golem/plan/layout"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"golem/internal/due"
-	"golem/internal/triggers"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/due"
+	"golem/reconcilers/port/triggers"
 	"golem/scrolls"
 	"golem/state"
 )

@@ -3,10 +3,10 @@ package plan
 import (
 	"slices"
 
-	"golem/internal/triggers"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/triggers"
 	"golem/scrolls"
 	"golem/state"
 )

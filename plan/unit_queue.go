@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"golem/internal/traits"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -53,7 +52,7 @@ func (pl *planner) warnOfQueuedActions() {
 	for _, leaf := range pl.plan.leavesAndCleanup() {
 		for _, t := range leaf.Turns {
 			for _, effect := range t.Units {
-				warnOf(leaf.Path, effect, traits.OfSort(t.Sort).IsPackage)
+				warnOf(leaf.Path, effect, port.TraitsOfSort(t.Sort).IsPackage)
 			}
 		}
 	}

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"golem/internal/due"
 	"golem/internal/lists"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/due"
 )
 
 // Effects returns the strongest effect on each systemd unit, with the reasons of all its effects combined. The result

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"golem/internal/due"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/due"
 	"golem/state"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"golem/plan/internal/layout"
+	"golem/plan/layout"
 	"golem/reconcilers/port"
 )
 

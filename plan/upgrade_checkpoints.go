@@ -3,8 +3,6 @@ package plan
 import (
 	"slices"
 
-	"golem/internal/migrating"
-	"golem/internal/runstate"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -12,7 +10,7 @@ import (
 )
 
 // listUpgradeCheckpoints lists the checkpoints that an upgrade takes. Each also stops the services of the leaf that declares its package.
-func (pl *planner) listUpgradeCheckpoints(t *port.Turn, upgrade migrating.Upgrade) {
+func (pl *planner) listUpgradeCheckpoints(t *port.Turn, upgrade port.UpgradeWork) {
 	for _, set := range upgrade.DataSets() {
 		set.Services = append(set.Services, reconcilers.ServicesFor(set.Key, glyphsBeside(pl.snap.Applied, set.Key))...)
 		if err := pl.listCopy(set.Key, t.Leaf, *set); err != nil {
@@ -41,7 +39,7 @@ func (in Input) announceData() {
 			moves[c.Key] = c.Version
 		}
 	}
-	runstate.Of(in.World.Host).MovedData = moves
+	in.World.Host.Run.MovedData = moves
 	if in.Lineage == port.UpgradeLineage {
 		in.World.InForce = func(key scrolls.Key) *scrolls.Glyph {
 			if a, isApplied := in.Snapshot.InForce(key); isApplied {

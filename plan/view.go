@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"golem/internal/firstboot"
-	"golem/plan/internal/layout"
+	"golem/plan/firstboot"
+	"golem/plan/layout"
 	"golem/reconcilers/port"
 	"golem/state"
 )

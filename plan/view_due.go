@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"strings"
 
-	"golem/plan/internal/layout"
+	"golem/plan/layout"
 	"golem/reconcilers"
-	"golem/reconcilers/checks"
 	"golem/reconcilers/port"
+	"golem/reconcilers/verify/checks"
 	"golem/scrolls"
 )
 

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"golem/reconcilers"
-	"golem/reconcilers/facts"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/facts"
 	"golem/scrolls"
 )
 

@@ -5,14 +5,13 @@ import (
 	"fmt"
 	"slices"
 
-	"golem/internal/traits"
+	"golem/reconcilers/backup/hostunits"
+	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/checkpoint"
-	"golem/reconcilers/internal/hostunits"
-	"golem/reconcilers/internal/kinds/compose"
-	"golem/reconcilers/internal/kinds/databases"
-	"golem/reconcilers/internal/system/systemd"
+	"golem/reconcilers/kinds/compose"
+	"golem/reconcilers/kinds/database"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/systemd"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -32,7 +31,7 @@ func CheckpointsOn(h *host.Host) CheckpointStore { return CheckpointStore{Host: 
 
 // CheckpointsIn returns a store that can also take and restore checkpoints.
 func CheckpointsIn(w *port.World) CheckpointStore {
-	return checkpoint.NewStore(w, hostunits.Checkpoints{World: w}, databases.Checkpoints{World: w})
+	return checkpoint.NewStore(w, hostunits.Checkpoints{World: w}, database.Checkpoints{World: w})
 }
 
 // CheckpointsSuffix and the path of a journal make host.Host.Checkpoints.
@@ -75,8 +74,8 @@ func ServiceNames(g *scrolls.Glyph) (names []string) {
 		return []string{checkpoint.ProjectPrefix + name}
 	case sort == port.UserUnitSort && !checkpoint.IsAccessUnit(systemd.FullName(name)):
 		return []string{checkpoint.UserUnit(systemd.FullName(name), port.Str(g.Attrs, "user"))}
-	case traits.OfSort(sort).Units != nil:
-		names = traits.OfSort(sort).Units(name, g.Attrs)
+	case port.TraitsOfSort(sort).Units != nil:
+		names = port.TraitsOfSort(sort).Units(name, g.Attrs)
 	}
 	return slices.DeleteFunc(names, checkpoint.IsAccessUnit)
 }

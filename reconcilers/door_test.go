@@ -5,12 +5,13 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 )
 
-// destroys has the names with which code can delete or overwrite bytes past swap.Batch.Run, or tell it that bytes need no
+// destroys has the names with which code can delete or overwrite bytes past replace.Batch.Run, or tell it that bytes need no
 // backup.
 var destroys = strings.Fields(`os.Remove os.RemoveAll os.Rename os.WriteFile os.Create os.Truncate host.Remove host.ReplaceFile
 	Unlink Unlinkat Rename Renameat Renameat2 Truncate Ftruncate O_WRONLY O_RDWR O_TRUNC Known PutFiles NoKeeper`)
@@ -19,46 +20,46 @@ const scratchCalls = "os.Remove os.RemoveAll os.WriteFile os.Create O_WRONLY O_T
 
 // pastTheDoor has the files and directories that may use some of those names, and why no bytes are lost by it.
 var pastTheDoor = []struct{ where, names, why string }{
-	{"swap host internal/system/linux", strings.Join(destroys, " "), "the door and its tools"},
+	{"host/*.go host/replace host/linux", strings.Join(destroys, " "), "the door and its tools"},
 
-	{"fetch adopt/scan_shipped.go containers/create.go archives/enact.go internal/kinds/databases/purge.go packages", scratchCalls, "golem's scratch files"},
-	{"internal/kinds/dnf/enact.go internal/system/libdnf internal/system/rpm/reasons.go", "os.RemoveAll os.Create", "scratch copies of RPMs and of dnf's history"},
-	{"internal/kinds/compose/stage.go", scratchCalls, "a private copy of files, for compose to read"},
-	{"internal/system/confine", "os.RemoveAll os.WriteFile", "scripts in golem's scratch directory, and a file in a private, empty /run"},
-	{"git/commits.go", "os.RemoveAll", "the temporary objects from which a plan lists commits"},
-	{"internal/kinds/databases/load.go internal/kinds/databases/mariadb_load.go", "os.Remove", "a restore's own progress and saved objects"},
-	{"internal/kinds/databases/load_files.go", "os.Remove host.ReplaceFile", "a restore's unfinished dumps"},
-	{"internal/kinds/databases/postgresql_tolerant.go", "os.Remove", "a load's list for pg_restore"},
-	{"internal/kinds/databases/checkpoints.go", "os.Remove os.Rename", "a load's progress; a new dump gets its name in its checkpoint"},
-	{"internal/checkpoint/store.go internal/checkpoint/pending.go", "os.Remove os.Rename host.ReplaceFile", "the manifests of checkpoints, and the record of a move"},
-	{"internal/system/files/rename.go", "Renameat os.RemoveAll", "a file moves to a free name, or over an equal one"},
-	{"internal/hostunits/checkpoints.go", "os.Remove os.RemoveAll os.WriteFile", "the permit of held units, and empty directories of drop-ins"},
-	{"internal/selfcopy", "os.Remove os.Rename host.ReplaceFile", "golem's own copies"},
-	{"internal/system/files/place.go internal/system/files/aside.go internal/system/files/copy.go", "Renameat Unlinkat os.RemoveAll", "data is too large for the journal: present files move aside, and only empty directories and golem's copies go"},
-	{"internal/backup", scratchCalls + "os.Rename Renameat2 host.ReplaceFile", "the state, dumps and downloads of golem restic"},
-	{"packages/rescue.go", "os.Rename", "a step's own copy of a package"},
-	{"packages/internal/upgrade/originals.go", "os.Rename", "golem's logs"},
-	{"capture internal/undo/watch", scratchCalls + "O_RDWR Renameat2", "golem's layers, logs and terminals"},
-	{"internal/system/systemd", "Renameat Unlinkat NoKeeper", "golem's own units; links that the step records"},
+	{"kit/fetch adopt/scan_shipped.go kinds/container/create.go kinds/archive/enact.go kinds/database/purge.go kinds/apt system/aptget", scratchCalls, "golem's scratch files"},
+	{"kinds/dnf/enact.go system/libdnf system/rpm/reasons.go", "os.RemoveAll os.Create", "scratch copies of RPMs and of dnf's history"},
+	{"kinds/compose/stage.go", scratchCalls, "a private copy of files, for compose to read"},
+	{"system/confine", "os.RemoveAll os.WriteFile", "scripts in golem's scratch directory, and a file in a private, empty /run"},
+	{"kinds/git/commits.go", "os.RemoveAll", "the temporary objects from which a plan lists commits"},
+	{"kinds/database/load.go kinds/database/mariadb_load.go", "os.Remove", "a restore's own progress and saved objects"},
+	{"kinds/database/load_files.go", "os.Remove host.ReplaceFile", "a restore's unfinished dumps"},
+	{"kinds/database/postgresql_tolerant.go", "os.Remove", "a load's list for pg_restore"},
+	{"kinds/database/checkpoints.go", "os.Remove os.Rename", "a load's progress; a new dump gets its name in its checkpoint"},
+	{"data/checkpoint/store.go data/checkpoint/pending.go", "os.Remove os.Rename host.ReplaceFile", "the manifests of checkpoints, and the record of a move"},
+	{"data/files/rename.go", "Renameat os.RemoveAll", "a file moves to a free name, or over an equal one"},
+	{"backup/hostunits/checkpoints.go", "os.Remove os.RemoveAll os.WriteFile", "the permit of held units, and empty directories of drop-ins"},
+	{"kit/selfcopy", "os.Remove os.Rename host.ReplaceFile", "golem's own copies"},
+	{"data/files/place.go data/files/aside.go data/files/copy.go", "Renameat Unlinkat os.RemoveAll", "data is too large for the journal: present files move aside, and only empty directories and golem's copies go"},
+	{"backup", scratchCalls + "os.Rename Renameat2 host.ReplaceFile", "the state, dumps and downloads of golem restic"},
+	{"kinds/apt/rescue.go", "os.Rename", "a step's own copy of a package"},
+	{"upgrade/originals.go", "os.Rename", "golem's logs"},
+	{"undo/capture undo/watch", scratchCalls + "O_RDWR Renameat2", "golem's layers, logs and terminals"},
+	{"system/systemd", "Renameat Unlinkat NoKeeper", "golem's own units; links that the step records"},
 	{"port/kept_tree.go", "Unlinkat Renameat", "a restore renames its own temporary file to a free name"},
-	{"internal/system/filelock internal/system/passwd/lock.go", "O_RDWR", "locks"},
-	{"accounts/write.go", "host.Remove", "the locks and half-written files of a killed tool"},
-	{"internal/verify/configtest/files.go", "os.Remove", "empty files and directories that a configuration test has just created"},
-	{"internal/verify/configtest/test.go", "os.RemoveAll", "the temporary home that golem has just made for a configuration test"},
-	{"containers/network_enact.go", "os.Remove", "an empty file"},
-	{"kernel/proc_sys.go command/boot.go internal/system/room/memory.go", "os.WriteFile O_WRONLY O_TRUNC", "parameters of the kernel"},
-	{"repository/lists.go", "os.Remove", "apt's lists are a cache"},
-	{"mounts/swap_enact.go mounts/first_boot.go", "host.Remove Renameat", "swap space that is out of use; any other file passes the door first"},
-	{"locales", "os.RemoveAll os.Rename", "localedef compiles a locale again; other files in it are backed up first"},
-	{"git/files.go", "os.RemoveAll host.Remove Renameat Renameat2 Known", "git's own state, and files that a commit or backup.go has"},
-	{"packages internal/undo/changeset", "host.Remove", "data after port.KeepTree; sockets"},
+	{"system/filelock system/passwd/lock.go", "O_RDWR", "locks"},
+	{"kinds/user/write.go", "host.Remove", "the locks and half-written files of a killed tool"},
+	{"system/configtest/files.go", "os.Remove", "empty files and directories that a configuration test has just created"},
+	{"system/configtest/test.go", "os.RemoveAll", "the temporary home that golem has just made for a configuration test"},
+	{"kinds/container/network_enact.go", "os.Remove", "an empty file"},
+	{"kinds/kernel/proc_sys.go kinds/command/boot.go system/room/memory.go system/apparmor/tracker.go", "os.WriteFile O_WRONLY O_TRUNC", "parameters of the kernel"},
+	{"kinds/repository/lists.go", "os.Remove", "apt's lists are a cache"},
+	{"kinds/mount/swap_enact.go kinds/mount/first_boot.go", "host.Remove Renameat", "swap space that is out of use; any other file passes the door first"},
+	{"kinds/locale", "os.RemoveAll os.Rename", "localedef compiles a locale again; other files in it are backed up first"},
+	{"kinds/git/files.go", "os.RemoveAll host.Remove Renameat Renameat2 Known", "git's own state, and files that a commit or backup.go has"},
+	{"kinds/apt undo/changeset", "host.Remove", "data after port.KeepTree; sockets"},
 
-	{"accounts debconf/database.go ownfile paths", "Known", "the step has the text, or the lines that change"},
-	{"archives/reconciler.go", "Known", "the journal has the archive"},
-	{"accounts/enact.go accounts/linger.go port/store.go", "PutFiles Known", "only empty files are called known"},
-	{"packages", "PutFiles", "a package ships the file, by dpkg's sum"},
-	{"internal/kinds/dnf/files.go", "PutFiles host.Remove", "edited files are backed up before the transaction; empty directories"},
-	{"internal/undo/changeset/put.go", "Known", "a pack, a tree or a log of the journal has the file; the step that is undone wrote it; a lock"},
+	{"kinds/user kinds/debconf/database.go kit/ownfile kinds/file", "Known", "the step has the text, or the lines that change"},
+	{"kinds/archive/reconciler.go", "Known", "the journal has the archive"},
+	{"kinds/user/enact.go kinds/user/linger.go port/store.go", "PutFiles Known", "only empty files are called known"},
+	{"kinds/apt", "PutFiles", "a package ships the file, by dpkg's sum"},
+	{"kinds/dnf/files.go", "PutFiles host.Remove", "edited files are backed up before the transaction; empty directories"},
+	{"undo/changeset/put.go", "Known", "a pack, a tree or a log of the journal has the file; the step that is undone wrote it; a lock"},
 }
 
 // destroyersIn lists the names of destroys that a file uses. Opening a new file, or appending to one, destroys nothing.
@@ -75,7 +76,7 @@ func destroyersIn(file *ast.File) (found []string) {
 			return n.Op != token.OR || !(strings.Contains(flags, "O_EXCL") || strings.Contains(flags, "O_APPEND"))
 		case *ast.CallExpr:
 			callee := types.ExprString(n.Fun)
-			if callee == "swap.NewBatch" && types.ExprString(n.Args[2]) == "nil" {
+			if callee == "replace.NewBatch" && types.ExprString(n.Args[2]) == "nil" {
 				note("NoKeeper")
 			}
 		case *ast.AssignStmt:
@@ -101,12 +102,15 @@ func destroyersIn(file *ast.File) (found []string) {
 	return found
 }
 
-// TestNoCodeDeletesOrOverwritesFilesWithoutABackup: change a file through swap.Batch, which saves what would be lost. If nothing can be lost, add
+// TestNoCodeDeletesOrOverwritesFilesWithoutABackup: change a file through replace.Batch, which saves what would be lost. If nothing can be lost, add
 // the file to pastTheDoor with the reason.
 func TestNoCodeDeletesOrOverwritesFilesWithoutABackup(t *testing.T) {
 	used := map[int]bool{}
 	for file, parsed := range productFiles(t) {
-		holds := func(where string) bool { return file == where || strings.HasPrefix(file, where+"/") }
+		holds := func(where string) bool {
+			isMatch, _ := filepath.Match(where, file) // the patterns are valid
+			return isMatch || strings.HasPrefix(file, where+"/")
+		}
 		for _, name := range destroyersIn(parsed) {
 			allowed := false
 			for i, e := range pastTheDoor {
@@ -132,9 +136,9 @@ func TestEachCallThatBypassesBackupsIsDetected(t *testing.T) {
 		`unix.Unlinkat(fd, name, 0)`:                  "Unlinkat",
 		`os.OpenFile(p, os.O_WRONLY|os.O_CREATE, 0)`:  "O_WRONLY",
 		`s.To, s.Known = to, hash`:                    "Known",
-		`_ = swap.Replacement{Known: hash}`:           "Known",
+		`_ = replace.Replacement{Known: hash}`:        "Known",
 		`w.PutFiles(ctx, keep, files, all)`:           "PutFiles",
-		`swap.NewBatch(h, blobs, nil, 1)`:             "NoKeeper",
+		`replace.NewBatch(h, blobs, nil, 1)`:          "NoKeeper",
 		`os.OpenFile(p, os.O_WRONLY|os.O_EXCL, 0600)`: "",
 		`_ = unit.Known()`:                            "",
 	} {

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 
-	"golem/reconcilers/internal/system/systemd"
-	"golem/reconcilers/internal/verify/effect"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/systemd"
+	"golem/reconcilers/verify/effect"
 )
 
 // These aliases export the checks of internal/verify/effect to plan, apply and status. The checks find changes that

@@ -3,7 +3,7 @@ package reconcilers
 import (
 	"context"
 
-	"golem/reconcilers/command"
+	"golem/reconcilers/kinds/command"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )

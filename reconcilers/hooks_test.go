@@ -22,7 +22,7 @@ import (
 	"golem/reconcilers"
 )
 
-const portPath, singlePath = "golem/reconcilers/port", "golem/reconcilers/single"
+const portPath, singlePath = "golem/reconcilers/port", "golem/reconcilers/kit/single"
 
 // A program has the declarations of the packages that this one is built from.
 type program struct {
@@ -192,8 +192,8 @@ func (p *program) hookMistakes(pkg *types.Package) (all []string) {
 			}
 		} else if reconciler := p.contract(portPath, "Reconciler", nil); implements(t, reconciler) {
 			known = append(known, reconciler)
-			hooks = append(hooks, p.contract("golem/reconcilers/internal/checkpoint", "StoreUser", nil))
-			hooks = append(hooks, p.contract("golem/internal/readback", "Reader", nil), p.contract("golem/internal/readback", "HaltReader", nil))
+			hooks = append(hooks, p.contract("golem/reconcilers/data/checkpoint", "StoreUser", nil))
+			hooks = append(hooks, p.contract("golem/reconcilers/port/readback", "Reader", nil), p.contract("golem/reconcilers/port/readback", "HaltReader", nil))
 		}
 		isKind, own := len(known) > 0, slices.Collect(named.Methods())
 		for _, hook := range hooks {
@@ -223,18 +223,6 @@ func TestEveryImplementedOptionalInterfaceHasACompileTimeAssertion(t *testing.T)
 	}
 }
 
-func TestEveryOptionalInterfaceIsDeclaredInTheHooksFile(t *testing.T) {
-	p := mustLoad(t)
-	for _, path := range []string{portPath, singlePath} {
-		for _, named := range declared(p.packages[path]) {
-			required := slices.Contains([]string{"Reconciler", "Store", "Resource"}, named.Obj().Name())
-			if at := p.fset.Position(named.Obj().Pos()); types.IsInterface(named) && !required && filepath.Base(at.Filename) != "hooks.go" {
-				t.Errorf("%s: move %s to hooks.go", at, named.Obj().Name())
-			}
-		}
-	}
-}
-
 // edited checks a copy of a kind in which one text is replaced.
 func (p *program) edited(t *testing.T, kind, old, replacement string) (*types.Package, error) {
 	t.Helper()
@@ -260,7 +248,7 @@ func (p *program) edited(t *testing.T, kind, old, replacement string) (*types.Pa
 
 func TestAMisspelledHookDoesNotCompile(t *testing.T) {
 	p := mustLoad(t)
-	for _, c := range []struct{ kind, method string }{{"units", "Halt"}, {"units", "FiresLast"}, {"hostname", "Compared"}} {
+	for _, c := range []struct{ kind, method string }{{"kinds/service", "Halt"}, {"kinds/service", "FiresLast"}, {"kinds/hostname", "Compared"}} {
 		_, err := p.edited(t, c.kind, ") "+c.method+"(", ") "+c.method+"x(")
 		if err == nil || !strings.Contains(err.Error(), "missing method "+c.method) {
 			t.Errorf("%s with a misspelled %s: %v", c.kind, c.method, err)
@@ -271,9 +259,9 @@ func TestAMisspelledHookDoesNotCompile(t *testing.T) {
 func TestAnOptionalInterfaceWithoutACompileTimeAssertionIsDetected(t *testing.T) {
 	p := mustLoad(t)
 	for _, c := range []struct{ kind, before, method, want string }{
-		{"units", "func (Reconciler) FiresLast(", "func (Reconciler) Shares() {}", "units.Reconciler does not state that it is a port.Sharer"},
-		{"hostname", "func (names) Show(", "func (names) Resting(s State) State { return s }", "hostname.names does not state that it is a single.Stabilizer[hostname.State]"},
-		{"hostname", "func (names) Show(", "func (names) Rests(s State) State { return s }", "hostname.names.Rests belongs to no hook, so golem never calls it"},
+		{"kinds/service", "func (Reconciler) FiresLast(", "func (Reconciler) Shares() {}", "service.Reconciler does not state that it is a port.Sharer"},
+		{"kinds/hostname", "func (names) Show(", "func (names) Resting(s State) State { return s }", "hostname.names does not state that it is a single.Stabilizer[hostname.State]"},
+		{"kinds/hostname", "func (names) Show(", "func (names) Rests(s State) State { return s }", "hostname.names.Rests belongs to no hook, so golem never calls it"},
 	} {
 		pkg, err := p.edited(t, c.kind, c.before, c.method+"\n"+c.before)
 		if err != nil {

@@ -1,9 +1,9 @@
 package reconcilers
 
 import (
-	"golem/reconcilers/capture"
-	"golem/reconcilers/internal/backup/sqlitecopy"
-	"golem/reconcilers/internal/undo/watch"
+	"golem/reconcilers/backup/sqlitecopy"
+	"golem/reconcilers/undo/capture"
+	"golem/reconcilers/undo/watch"
 )
 
 // Inside checks whether golem started this process as a helper. If so, it does the helper's work, and returns the exit

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
+	"golem/reconcilers/backup/interlock"
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/backup/interlock"
-	"golem/reconcilers/internal/system/stopped"
+	"golem/reconcilers/system/stopped"
 	"golem/state"
 )
 

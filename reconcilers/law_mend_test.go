@@ -13,7 +13,7 @@ import (
 
 	"golem/apply"
 	"golem/reconcilers/host"
-	"golem/reconcilers/suite/applytest"
+	"golem/reconcilers/testkit/applytest"
 	"golem/scrolls"
 )
 

@@ -13,70 +13,69 @@ import (
 	"path"
 	"slices"
 
-	"golem/internal/apparmor"
-	"golem/reconcilers/access"
-	"golem/reconcilers/accounts"
-	"golem/reconcilers/archives"
-	"golem/reconcilers/command"
-	"golem/reconcilers/containers"
-	"golem/reconcilers/debconf"
-	"golem/reconcilers/git"
 	"golem/reconcilers/host"
-	"golem/reconcilers/hostname"
-	"golem/reconcilers/internal/installed"
-	"golem/reconcilers/internal/kinds/compose"
-	"golem/reconcilers/internal/kinds/databases"
-	"golem/reconcilers/internal/kinds/dataset"
-	"golem/reconcilers/internal/kinds/dnf"
-	"golem/reconcilers/internal/kinds/trees"
-	"golem/reconcilers/internal/undo/changeset"
-	"golem/reconcilers/kernel"
-	"golem/reconcilers/locales"
-	"golem/reconcilers/mounts"
-	"golem/reconcilers/packages"
-	"golem/reconcilers/packages/upgrade"
-	"golem/reconcilers/paths"
+	"golem/reconcilers/kinds/access"
+	"golem/reconcilers/kinds/apt"
+	"golem/reconcilers/kinds/archive"
+	"golem/reconcilers/kinds/command"
+	"golem/reconcilers/kinds/compose"
+	"golem/reconcilers/kinds/container"
+	"golem/reconcilers/kinds/database"
+	"golem/reconcilers/kinds/dataset"
+	"golem/reconcilers/kinds/debconf"
+	"golem/reconcilers/kinds/dnf"
+	"golem/reconcilers/kinds/file"
+	"golem/reconcilers/kinds/file/recursive"
+	"golem/reconcilers/kinds/git"
+	"golem/reconcilers/kinds/hostname"
+	"golem/reconcilers/kinds/kernel"
+	"golem/reconcilers/kinds/locale"
+	"golem/reconcilers/kinds/mount"
+	"golem/reconcilers/kinds/process"
+	"golem/reconcilers/kinds/repository"
+	"golem/reconcilers/kinds/service"
+	"golem/reconcilers/kinds/user"
 	"golem/reconcilers/port"
-	"golem/reconcilers/processes"
-	"golem/reconcilers/repository"
-	"golem/reconcilers/units"
+	"golem/reconcilers/system/apparmor"
+	"golem/reconcilers/undo/changeset"
+	"golem/reconcilers/upgrade"
 	"golem/scrolls"
 	"golem/state"
 )
 
 // list has all reconcilers, in the order in which their kinds are shown to users. Add a new kind's reconciler here.
 var list = []port.Reconciler{
-	paths.Reconciler{},
-	trees.Reconciler{},
-	packages.Reconciler{},
+	file.Reconciler{},
+	recursive.Reconciler{},
+	apt.Reconciler{},
 	upgrade.Reconciler{}.WithStore(CheckpointsIn),
 	repository.Reconciler,
 	dnf.Reconciler{},
-	units.Reconciler{},
-	units.UserReconciler,
-	processes.Reconciler,
+	service.Reconciler{},
+	service.UserReconciler,
+	process.Reconciler,
 	command.Reconciler,
 	command.GeneratedReconciler,
 	git.Reconciler,
 	compose.Reconciler{},
-	containers.Reconciler,
-	containers.NetworkReconciler,
-	containers.ImageReconciler,
-	accounts.UserReconciler,
-	accounts.LingerReconciler,
-	accounts.GroupReconciler,
+	container.Reconciler,
+	container.NetworkReconciler,
+	container.ImageReconciler,
+	user.UserReconciler,
+	user.LingerReconciler,
+	user.GroupReconciler,
 	access.Reconciler,
 	hostname.Reconciler,
-	locales.Reconciler,
+	locale.Reconciler,
 	kernel.ParameterReconciler,
 	kernel.ModuleReconciler,
-	mounts.MountReconciler,
-	mounts.SwapReconciler,
+	mount.MountReconciler,
+	mount.SwapReconciler,
 	debconf.Reconciler,
-	databases.DatabaseReconciler,
-	databases.UserReconciler,
-	databases.AsideReconciler,
-	archives.Reconciler{},
+	database.DatabaseReconciler,
+	database.UserReconciler,
+	database.AsideReconciler,
+	archive.Reconciler{},
 	dataset.Reconciler,
 }
 
@@ -91,8 +90,8 @@ var (
 )
 
 func init() {
-	installed.Use(list)
-	changeset.Use(map[string]changeset.Lister{port.PackageSort: packages.ChangeSets, command.Sort: command.ChangeSets})
+	port.UseProviders(list)
+	changeset.Use(map[string]changeset.Lister{port.PackageSort: apt.ChangeSets, command.Sort: command.ChangeSets})
 	byName[upgrade.Kind.Name] = &upgrade.Kind
 	for _, rec := range list {
 		Reconcilers[rec.Sort()] = rec
@@ -135,7 +134,7 @@ func Refresh(ctx context.Context, w *port.World, declared, applied []*scrolls.Gl
 
 // Download fetches the glyphs' URL sources to scratch files. Unlike Refresh, it changes nothing permanently.
 func Download(ctx context.Context, w *port.World, declared []*scrolls.Glyph) error {
-	return archives.Reconciler{}.Refresh(ctx, w, declared, nil)
+	return archive.Reconciler{}.Refresh(ctx, w, declared, nil)
 }
 
 // ExpanderOf returns a kind's reconciler if it is a port.Expander, and nil otherwise.

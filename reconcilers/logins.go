@@ -5,9 +5,9 @@ import (
 	"path"
 	"slices"
 
-	"golem/reconcilers/accounts"
-	"golem/reconcilers/internal/system/sshd"
+	"golem/reconcilers/kinds/user"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/sshd"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -34,9 +34,9 @@ func HealthCheckOf(w *port.World, a state.Applied) (check port.HealthChecker, de
 	switch {
 	case a.Sort != port.UserSort:
 		return check, ""
-	case accounts.HasLeaverKeys(w, a.Resource):
+	case user.HasLeaverKeys(w, a.Resource):
 		return check, describeLeaverCheck(w, a.Resource)
-	case accounts.MayExpire(w, a.Glyph, a.Resource):
+	case user.MayExpire(w, a.Glyph, a.Resource):
 		return check, "no login by key of " + a.Resource + " is about to expire"
 	}
 	return nil, ""

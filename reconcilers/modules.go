@@ -7,10 +7,10 @@ import (
 	"io"
 	"strings"
 
+	"golem/reconcilers/backup/localdumps"
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/backup/localdumps"
-	"golem/reconcilers/internal/modulecheck"
-	"golem/reconcilers/internal/selfcopy"
+	"golem/reconcilers/kit/selfcopy"
+	"golem/reconcilers/verify/modulecheck"
 )
 
 // ForModule runs a command that only the scripts and steps of golem's modules call, like "install postgresql-shop" or

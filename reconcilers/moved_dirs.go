@@ -1,8 +1,8 @@
 package reconcilers
 
 import (
-	"golem/reconcilers/internal/undo/moves"
 	"golem/reconcilers/port"
+	"golem/reconcilers/undo/moves"
 	"golem/scrolls"
 	"golem/state"
 )

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"golem/reconcilers/fake"
 	"golem/reconcilers/host"
-	"golem/reconcilers/suite"
-	"golem/reconcilers/suite/applytest"
+	"golem/reconcilers/testkit/applytest"
+	"golem/reconcilers/testkit/fake"
+	"golem/reconcilers/testkit/laws"
 	"golem/scrolls"
 )
 
@@ -25,7 +25,7 @@ func newImage(t *testing.T, fstab string) *image {
 		"/proc/modules": "", "/proc/sys/vm/swappiness": "33\n",
 	})}
 	i.Arrange = func(h *host.Host) {
-		suite.Programs(h, func(c host.Command) (fake.Answer, bool, error) {
+		laws.Programs(h, func(c host.Command) (fake.Answer, bool, error) {
 			a, found := fake.Kernel{Root: i.RootDir}.Run(c.Argv...)
 			return a, found, nil
 		})

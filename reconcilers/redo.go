@@ -7,8 +7,8 @@ import (
 	"maps"
 	"slices"
 
-	"golem/reconcilers/git"
-	"golem/reconcilers/internal/kinds/compose"
+	"golem/reconcilers/kinds/compose"
+	"golem/reconcilers/kinds/git"
 	"golem/reconcilers/port"
 	"golem/state"
 )

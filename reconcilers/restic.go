@@ -5,10 +5,11 @@ import (
 	"errors"
 	"os"
 
+	"golem/reconcilers/backup"
+	"golem/reconcilers/backup/dumplog"
+	"golem/reconcilers/data/pending"
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/backup"
-	"golem/reconcilers/internal/backup/dumplog"
-	"golem/reconcilers/internal/backup/pending"
+	"golem/reconcilers/system/stopped"
 )
 
 // Restic runs a command of `golem restic`, like "run". The caller has checked the number of its arguments.
@@ -28,7 +29,7 @@ func BackupNotes(h *host.Host) (all []BackupNote, err error) {
 	for _, warning := range warnings {
 		all = append(all, BackupNote{Text: "the last backup warned: " + warning})
 	}
-	notes, err := dumplog.Store(pending.StateDir).Notes()
+	notes, err := dumplog.Store(stopped.BackupStateDir).Notes()
 	for _, note := range notes {
 		all = append(all, BackupNote(note))
 	}

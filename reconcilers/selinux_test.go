@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/system/linux"
-	"golem/reconcilers/suite/applytest"
+	"golem/reconcilers/host/linux"
+	"golem/reconcilers/testkit/applytest"
 	"golem/scrolls"
 )
 

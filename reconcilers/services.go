@@ -5,22 +5,20 @@ import (
 	"errors"
 	"slices"
 
-	"golem/internal/due"
-	"golem/internal/services"
-	"golem/internal/traits"
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/system/systemd"
-	"golem/reconcilers/internal/verify/effect"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/due"
+	"golem/reconcilers/system/systemd"
+	"golem/reconcilers/verify/effect"
 )
 
 // Services answers the engine's questions about the units of services and processes.
-var Services services.Manager = systemServices{}
+var Services port.UnitManager = systemServices{}
 
 type systemServices struct{}
 
 func (systemServices) UnitOf(sort, resource string) string {
-	if units := traits.OfSort(sort).Units; units != nil {
+	if units := port.TraitsOfSort(sort).Units; units != nil {
 		return units(resource, nil)[0]
 	}
 	return ""
@@ -34,20 +32,20 @@ func (systemServices) Related(ctx context.Context, w *port.World, units []string
 	return own, others, err
 }
 
-func (systemServices) ServerOf(h *host.Host, unit string) services.Server {
+func (systemServices) ServerOf(h *host.Host, unit string) port.Server {
 	return effect.ServerOf(h, unit)
 }
 
-func (systemServices) Look(ctx context.Context, w *port.World, groups ...[]port.StartedUnit) []services.Down {
+func (systemServices) Look(ctx context.Context, w *port.World, groups ...[]port.StartedUnit) []port.DownUnit {
 	defer w.Forget()
-	all := make([]services.Down, len(groups))
+	all := make([]port.DownUnit, len(groups))
 	systemd.LookAtGroups(ctx, w, groups, func(group int, unit port.StartedUnit, err error) {
-		all[group] = services.Down{Unit: unit, Err: err}
+		all[group] = port.DownUnit{Unit: unit, Err: err}
 	})
 	return all
 }
 
-func (systemServices) Watch(ctx context.Context, w *port.World, units []port.StartedUnit) services.Down {
+func (systemServices) Watch(ctx context.Context, w *port.World, units []port.StartedUnit) port.DownUnit {
 	defer w.Forget()
 	systemd.Invalidate(w)
 	for _, started := range units {
@@ -56,10 +54,10 @@ func (systemServices) Watch(ctx context.Context, w *port.World, units []port.Sta
 			_, err = systemd.Watch(ctx, w, started)
 		}
 		if err != nil {
-			return services.Down{Unit: started, Err: err}
+			return port.DownUnit{Unit: started, Err: err}
 		}
 	}
-	return services.Down{}
+	return port.DownUnit{}
 }
 
 func (systemServices) StayDown(ctx context.Context, w *port.World, units ...string) (failed int, err error) {

@@ -5,16 +5,16 @@ import (
 	"errors"
 	"time"
 
-	"golem/reconcilers/internal/system/systemd"
+	"golem/reconcilers/kinds/service"
 	"golem/reconcilers/port"
-	"golem/reconcilers/units"
+	"golem/reconcilers/system/systemd"
 	"golem/scrolls"
 	"golem/state"
 )
 
 // PrefetchUnits asks systemd about the declared units in the background. Call the returned function before planning.
 func PrefetchUnits(ctx context.Context, w *port.World, declared []*scrolls.Glyph, snap *state.Snapshot) (wait func()) {
-	return units.Prefetch(ctx, w, declared, snap)
+	return service.Prefetch(ctx, w, declared, snap)
 }
 
 // AwaitStarted verifies that the units in w.Started stay up for w.UpTime, minus the time already waited. If a unit
@@ -36,21 +36,21 @@ func StartAgain(ctx context.Context, w *port.World, u port.StartedUnit) error {
 }
 
 // FailedRepairs returns the dependent units that were down before this run and failed to start, with their errors.
-func FailedRepairs(w *port.World) map[port.StartedUnit]error { return units.FailedRepairs(w.Host) }
+func FailedRepairs(w *port.World) map[port.StartedUnit]error { return service.FailedRepairs(w.Host) }
 
 // RepairAgain tries again to start a dependent unit that was down before this run, unless it no longer has to run.
 func RepairAgain(ctx context.Context, w *port.World, u port.StartedUnit) error {
-	return units.RepairAgain(ctx, w, u)
+	return service.RepairAgain(ctx, w, u)
 }
 
 // StopsWith lists the running units that systemd stops together with unit.
 func StopsWith(ctx context.Context, w *port.World, unit string) ([]string, error) {
-	return units.StopsWith(ctx, w, unit)
+	return service.StopsWith(ctx, w, unit)
 }
 
 // NoteDependents records in t's journal entry the running units that systemd stops along with the units that t changes.
 func NoteDependents(ctx context.Context, w *port.World, t *port.Turn) error {
-	return units.NoteDependents(ctx, w, t)
+	return service.NoteDependents(ctx, w, t)
 }
 
 // UnitIsDown reports whether a unit of the system's systemd exists, and does not run now.

@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/system/systemd"
-	"golem/reconcilers/packages/upgrade"
+	"golem/reconcilers/kinds/process"
 	"golem/reconcilers/port"
-	"golem/reconcilers/processes"
+	"golem/reconcilers/system/systemd"
+	"golem/reconcilers/upgrade"
 	"golem/state"
 )
 
@@ -25,7 +25,7 @@ func UnitOwners(ctx context.Context, h *host.Host, applied []state.Applied) (map
 		switch {
 		case a.Sort == port.UnitSort:
 			services[a.Resource] = a.Lineage
-		case a.Sort == processes.Sort:
+		case a.Sort == process.Sort:
 			owners[a.Resource+".service"], owners[a.Resource+".timer"] = a.Lineage, a.Lineage
 		case a.Sort == port.PathSort && path.Dir(a.Resource) == systemd.Dir:
 			owners[path.Base(a.Resource)] = a.Lineage

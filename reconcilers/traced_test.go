@@ -16,36 +16,37 @@ import (
 // pastTheHost are the files of traced kinds that read the machine without the Host, with why no plan with nothing to do
 // depends on it.
 var pastTheHost = map[string]string{
-	"archives/enact.go":                    "it reads its own temporary file, for a change",
-	"paths/from_url.go":                    "what was downloaded is known by its checksum",
-	"packages/sweep.go":                    "the kernel's release is a fact of the host",
-	"packages/deb.go":                      "package files are only needed for a change",
-	"internal/system/dpkg/deb.go":          "package files are only needed for a change",
-	"internal/system/dpkg/repack.go":       "a copy of a package is only needed for a change",
-	"internal/kinds/dnf/enact.go":          "package files are only needed for a change",
-	"packages/rescue.go":                   "a copy of a package is only needed for a change",
-	"internal/system/dpkg/shipment.go":     "it follows links for the scripts of a package that comes or goes, and for a command",
-	"packages/internal/apt/lock.go":        "it names the holder of a lock, for a change",
-	"packages/internal/apt/excerpt.go":     "an excerpt of the lists is only needed for a change",
-	"packages/internal/apt/upgrade.go":     "apt's preferences are only needed for an upgrade",
-	"internal/backup/restic/client.go":     "only golem restic runs restic; a dataset just checks its patterns",
-	"internal/backup/restic/backup_log.go": "only golem restic makes a backup",
-	"internal/system/systemd/verdict.go":   "golem's own service matters only for a change",
-	"internal/system/systemd/queue.go":     "only a run writes the queue, and a run ends the cached plan",
-	"internal/system/confine/confine.go":   "no plan of a host that is not booted is cached",
-	"internal/system/linux/fd_path.go":     "without /proc, a host is not booted",
-	"internal/system/rootfs/rootfs.go":     "systemd's client gives the trace up when it reads units from their files",
-	"internal/system/linux/overlay.go":     "a host stays in its user namespace",
-	"internal/system/stopped/stopped.go":   "it gives the trace up if a backup has stopped a unit",
-	"internal/system/proc/proc.go":         "it finds the processes of a backup, a lock or an account that goes",
-	"paths/visible.go":                     "it decides which lines of a change a plan shows",
-	"internal/system/selinux/label.go":     "only a change sets labels",
-	"internal/system/selinux/policy.go":    "only a change sets labels, or moves sshd to another port",
-	"internal/system/room/memory.go":       "only golem restic verify watches the memory",
-	"port/store.go":                        "it stores a source file for a change",
-	"internal/programs/programs.go":        "it looks for the programs that a change needs",
-	"internal/programs/sources.go":         "it looks for the programs that a change needs",
-	"units/schedule.go":                    "it reads what another program wrote for golem",
+	"kinds/archive/enact.go":    "it reads its own temporary file, for a change",
+	"kinds/file/from_url.go":    "what was downloaded is known by its checksum",
+	"kinds/apt/sweep.go":        "the kernel's release is a fact of the host",
+	"kinds/apt/deb.go":          "package files are only needed for a change",
+	"system/dpkg/deb.go":        "package files are only needed for a change",
+	"system/dpkg/repack.go":     "a copy of a package is only needed for a change",
+	"kinds/dnf/enact.go":        "package files are only needed for a change",
+	"kinds/apt/rescue.go":       "a copy of a package is only needed for a change",
+	"system/dpkg/shipment.go":   "it follows links for the scripts of a package that comes or goes, and for a command",
+	"system/aptget/lock.go":     "it names the holder of a lock, for a change",
+	"system/aptget/excerpt.go":  "an excerpt of the lists is only needed for a change",
+	"system/aptget/upgrade.go":  "apt's preferences are only needed for an upgrade",
+	"data/restic/client.go":     "only golem restic runs restic; a dataset just checks its patterns",
+	"data/restic/backup_log.go": "only golem restic makes a backup",
+	"system/systemd/verdict.go": "golem's own service matters only for a change",
+	"system/systemd/queue.go":   "only a run writes the queue, and a run ends the cached plan",
+	"system/confine/confine.go": "no plan of a host that is not booted is cached",
+	"host/linux/fd_path.go":     "without /proc, a host is not booted",
+	"host/rootfs/rootfs.go":     "systemd's client gives the trace up when it reads units from their files",
+	"host/linux/overlay.go":     "a host stays in its user namespace",
+	"system/stopped/stopped.go": "it gives the trace up if a backup has stopped a unit",
+	"host/proc/proc.go":         "it finds the processes of a backup, a lock or an account that goes",
+	"kinds/file/visible.go":     "it decides which lines of a change a plan shows",
+	"host/selinux/label.go":     "only a change sets labels",
+	"host/selinux/policy.go":    "only a change sets labels, or moves sshd to another port",
+	"system/room/memory.go":     "only golem restic verify watches the memory",
+	"port/restores.go":          "only a run watches for restores",
+	"port/store.go":             "it stores a source file for a change",
+	"kit/programs/programs.go":  "it looks for the programs that a change needs",
+	"kit/programs/sources.go":   "it looks for the programs that a change needs",
+	"kinds/service/schedule.go": "it reads what another program wrote for golem",
 }
 
 // TestKindsWithCacheablePlansNeverAccessFilesProgramsOrTheNetworkDirectly: what is read past the Host is not in its Trace, and golem would say that nothing has
@@ -56,7 +57,7 @@ func TestKindsWithCacheablePlansNeverAccessFilesProgramsOrTheNetworkDirectly(t *
 		exec.Command exec.CommandContext http.Get http.NewRequest http.NewRequestWithContext
 		net.Dial net.DialTimeout net.Interfaces net.LookupHost`)
 	dirs := tracedPackages(t)
-	for _, dir := range []string{"paths/internal/edit", "internal/system/systemd", "internal/system/passwd", "internal/undo/changeset"} {
+	for _, dir := range []string{"kinds/file/edit", "system/systemd", "system/passwd", "undo/changeset"} {
 		if !slices.Contains(dirs, dir) {
 			t.Errorf("the test does not see %s", dir)
 		}
@@ -76,8 +77,8 @@ func TestKindsWithCacheablePlansNeverAccessFilesProgramsOrTheNetworkDirectly(t *
 // notTraced are packages that traced kinds import and that may read as they like: the Host itself, those that only a change
 // needs, uses, which gives the trace up, and trees and upgrades, which are no traced kinds.
 var notTraced = []string{
-	"host", "swap", "fetch", "internal/undo/watch", "internal/verify/configtest", "internal/undo/uses", "internal/kinds/trees", "packages/internal/upgrade",
-	"internal/system/sshd", "internal/system/sockets", "internal/system/restart", "internal/checkpoint",
+	"host", "host/replace", "kit/fetch", "undo/watch", "system/configtest", "undo/uses", "kinds/file/recursive", "upgrade",
+	"system/sshd", "system/sockets", "system/restart", "data/checkpoint",
 }
 
 var tracedKind = regexp.MustCompile(`Traced:\s+true`)
@@ -118,7 +119,7 @@ func productFiles(t *testing.T) map[string]*ast.File {
 	err := filepath.WalkDir(".", func(file string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
-		case file == "fake" || file == "suite" || entry.Name() == "testdata":
+		case file == "testkit" || entry.Name() == "testdata":
 			err = fs.SkipDir
 		case strings.HasSuffix(file, ".go") && !strings.HasSuffix(file, "_test.go"):
 			files[file], err = parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)

@@ -7,12 +7,12 @@ import (
 	"maps"
 	"slices"
 
-	"golem/internal/readback"
-	"golem/reconcilers/command"
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/undo/changeset"
-	"golem/reconcilers/packages"
+	"golem/reconcilers/kinds/apt"
+	"golem/reconcilers/kinds/command"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/readback"
+	"golem/reconcilers/undo/changeset"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -43,7 +43,7 @@ func TakeBackWith(
 		}
 	}
 	var runs []*state.Step // newest first
-	staying, redoPackages := packages.GuardUndo(ctx, w, steps)
+	staying, redoPackages := apt.GuardUndo(ctx, w, steps)
 	order := slices.DeleteFunc(slices.Clone(steps), func(s *state.Step) bool { return staying[s] != nil })
 	slices.Reverse(order)
 	order = SortUndos(order, undoOfStep)

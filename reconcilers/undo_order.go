@@ -3,8 +3,8 @@ package reconcilers
 import (
 	"slices"
 
-	"golem/internal/triggers"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/triggers"
 	"golem/scrolls"
 )
 

@@ -6,15 +6,14 @@ import (
 	"slices"
 	"strings"
 
-	"golem/internal/services"
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/system/passwd"
-	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/passwd"
+	"golem/reconcilers/system/systemd"
 	"golem/scrolls"
 )
 
-// This file implements services.Queue.
+// This file implements port.UnitQueue.
 
 func (systemServices) WhyQueued(ctx context.Context, w *port.World, effect port.UnitEffect) (string, error) {
 	if systemd.System.OwnService(w.Host) == "" { // a user's service is inside a service of the system, too
@@ -62,11 +61,11 @@ func mayLiftMask(w *port.World, unit string) bool {
 	return slices.ContainsFunc(w.Glyphs, declaresMask)
 }
 
-func (systemServices) Queued(ctx context.Context, h *host.Host) ([]services.QueuedAction, error) {
+func (systemServices) Queued(ctx context.Context, h *host.Host) ([]port.QueuedAction, error) {
 	return systemd.Queued(ctx, h)
 }
 
-func (systemServices) RunQueued(ctx context.Context, h *host.Host) ([]services.QueuedAction, error) {
+func (systemServices) RunQueued(ctx context.Context, h *host.Host) ([]port.QueuedAction, error) {
 	return systemd.RunQueued(ctx, h)
 }
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"golem/reconcilers/packages/upgrade"
 	"golem/reconcilers/port"
+	"golem/reconcilers/upgrade"
 	"golem/scrolls"
 	"golem/state"
 )

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
-	"golem/scrolls/pattern"
+	"golem/internal/pattern"
 )
 
 // An ansibleGroup is one top-level entry in the output of ansible-inventory --list. The entry "_meta" holds the hosts'

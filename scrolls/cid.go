@@ -8,7 +8,7 @@ import (
 	"maps"
 	"math/big"
 
-	"golem/scrolls/quickjson"
+	"golem/internal/quickjson"
 )
 
 // cidFormat identifies the encoding that content ids hash. Change it when the encoding changes. That is safe, because

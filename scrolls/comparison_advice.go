@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
-	"golem/internal/othertools"
+	"golem/scrolls/othertools"
 )
 
 // referenceIn returns the reference that an expression consists of, like var.port, or "".

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclwrite"
 	"github.com/zclconf/go-cty/cty"
 
-	"golem/scrolls/internal/syntax"
+	"golem/scrolls/syntax"
 )
 
 // A Console evaluates expressions with the variables, locals and modules of a scroll.

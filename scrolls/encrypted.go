@@ -5,7 +5,7 @@ import (
 	"os"
 	"slices"
 
-	"golem/internal/agefile"
+	"golem/scrolls/agefile"
 )
 
 // readVariables reads a variable file, and decrypts it with the user's keys if needed. sealed reports that the file was

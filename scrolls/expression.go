@@ -12,7 +12,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
 
-	"golem/scrolls/internal/funcs"
+	"golem/scrolls/funcs"
 )
 
 // An evaluator evaluates expressions in the current module. It supplies the functions that read files and templates,

@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclwrite"
 
-	"golem/internal/agefile"
-	"golem/scrolls/internal/syntax"
+	"golem/scrolls/agefile"
+	"golem/scrolls/syntax"
 )
 
 // Parse returns the syntax tree of a file, for an editor. After syntax errors, the tree is partial.

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
-	"golem/scrolls/pattern"
+	"golem/internal/pattern"
 )
 
 var (

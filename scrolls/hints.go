@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
-	"golem/internal/othertools"
-	"golem/scrolls/internal/funcs"
+	"golem/scrolls/funcs"
+	"golem/scrolls/othertools"
 )
 
 // Hints for users who write terraform's or Ansible's names for blocks, arguments, references and functions. Package

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
-	"golem/scrolls/internal/funcs"
+	"golem/scrolls/funcs"
 )
 
 var pureFunctions = sync.OnceValue(funcs.Pure)

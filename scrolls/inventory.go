@@ -15,7 +15,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/convert"
 
-	"golem/scrolls/pattern"
+	"golem/internal/pattern"
 )
 
 // InventoryFile is the default file name of an inventory. A file of this name is never loaded as part of a scroll.

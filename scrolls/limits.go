@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/zclconf/go-cty/cty"
 
-	"golem/scrolls/internal/funcs"
+	"golem/scrolls/funcs"
 )
 
 // Resource limits for loading. Without them, a few lines with nested loops or doubling values could use all memory.

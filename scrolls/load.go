@@ -5,7 +5,7 @@ import (
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
-	"golem/scrolls/internal/syntax"
+	"golem/scrolls/syntax"
 )
 
 // Load reads a scroll from a .hcl file, or from all .hcl files of a directory in name order. Errors in the source are

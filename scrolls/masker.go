@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
-	"golem/scrolls/internal/mask"
+	"golem/scrolls/mask"
 )
 
 // A masker re-evaluates a sensitive expression with a placeholder (mask.Token) for each sensitive part, so that a diff

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"golem/scrolls/internal/mask"
+	"golem/scrolls/mask"
 )
 
 func withContent(o *Options) { o.Kinds[0].Attrs[1].Exposed = InContent }

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
-	"golem/scrolls/pattern"
+	"golem/internal/pattern"
 )
 
 // CheckName returns an error if name is not a valid scroll name.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 
-	"golem/scrolls/internal/syntax"
+	"golem/scrolls/syntax"
 )
 
 // A packedScroll is the form in which a scroll is sent to a remote host. It omits the source text, which may contain

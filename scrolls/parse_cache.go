@@ -6,7 +6,7 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
-	"golem/scrolls/internal/syntax"
+	"golem/scrolls/syntax"
 )
 
 // maxCachedSource limits the bytes of source in a ParseCache, because templatestring can make any number of templates.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"golem/scrolls/internal/mask"
+	"golem/scrolls/mask"
 )
 
 // Hidden is shown in place of a sensitive value.

@@ -10,7 +10,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
 
-	"golem/scrolls/internal/funcs"
+	"golem/scrolls/funcs"
 )
 
 // A scope is one instance of a module during a load, with its own variables, locals and child modules. The root scope

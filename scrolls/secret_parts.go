@@ -8,7 +8,7 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
-	"golem/scrolls/internal/mask"
+	"golem/scrolls/mask"
 )
 
 // trimSecretPart trims a text for use in SecretParts. It returns "" if the text is too long, has several lines, or is

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
-	"golem/scrolls/internal/mask"
+	"golem/scrolls/mask"
 )
 
 // A hiddenRange is the byte range of a sensitive literal in a source file. Snippets must not show it.

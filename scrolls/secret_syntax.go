@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"strings"
 
-	"golem/scrolls/pattern"
+	"golem/internal/pattern"
 )
 
 // badSyntax marks a diagnostic as a syntax error. Without a syntax tree, the sensitive parts of the snippet must be

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
-	"golem/scrolls/internal/mask"
+	"golem/scrolls/mask"
 )
 
 // A secretTracker learns the sensitive values of one load, and tells each glyph which of them it contains (ADR 0146).

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"sync"
 
-	"golem/scrolls/internal/mask"
-	"golem/scrolls/pattern"
+	"golem/internal/pattern"
+	"golem/scrolls/mask"
 )
 
 const (

@@ -14,8 +14,8 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
-	"golem/scrolls/internal/syntax"
-	"golem/scrolls/pattern"
+	"golem/internal/pattern"
+	"golem/scrolls/syntax"
 )
 
 // readSource reads an HCL file as UTF-8 with LF line endings. role describes the file in error messages.

@@ -18,7 +18,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"golang.org/x/text/unicode/norm"
 
-	"golem/scrolls/pattern"
+	"golem/internal/pattern"
 )
 
 // sourceFiles finds, reads and parses the files of a load. It remembers each file for snippets, for the scroll's digest,

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"golem/scrolls/quickjson"
+	"golem/internal/quickjson"
 )
 
 // storedGlyph is the JSON form of a Glyph in the journal. See Glyph for the fields.

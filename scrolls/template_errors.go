@@ -12,7 +12,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
 
-	"golem/scrolls/pattern"
+	"golem/internal/pattern"
 )
 
 // inlineTemplate is the name of templatestring's template in messages.

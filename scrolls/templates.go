@@ -10,7 +10,7 @@ import (
 	"github.com/zclconf/go-cty/cty/convert"
 	"github.com/zclconf/go-cty/cty/function"
 
-	"golem/scrolls/internal/funcs"
+	"golem/scrolls/funcs"
 )
 
 // templateFuncs returns templatefile and templatestring. A template may call every function except these two.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/agext/levenshtein"
 
-	"golem/internal/othertools"
+	"golem/scrolls/othertools"
 )
 
 // didYouMean returns a sentence that suggests the closest known word, or "".

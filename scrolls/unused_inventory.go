@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 
-	"golem/scrolls/internal/usage"
+	"golem/scrolls/usage"
 )
 
 // inventoryUsage returns the uses of variables in this scroll and in the inventory's other scrolls. It returns nil for

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
-	"golem/internal/agefile"
+	"golem/scrolls/agefile"
 )
 
 // dropValueFiles removes each *.vars.hcl from the files of a scroll or module that only assigns values, and would be an

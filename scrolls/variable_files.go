@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	hcljson "github.com/hashicorp/hcl/v2/json"
 
-	"golem/scrolls/internal/syntax"
+	"golem/scrolls/syntax"
 )
 
 func hasSecretVariable(known map[string]*variable) bool {

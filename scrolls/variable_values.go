@@ -12,7 +12,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 	"golang.org/x/text/unicode/norm"
 
-	"golem/scrolls/internal/syntax"
+	"golem/scrolls/syntax"
 )
 
 // A variableInput is a value for a variable from outside its module.

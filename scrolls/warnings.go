@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
-	"golem/scrolls/pattern"
+	"golem/internal/pattern"
 )
 
 // warnOfFiles records the warnings that are about the files themselves. Call it when the load has read all files.

@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
-	"golem/internal/othertools"
+	"golem/scrolls/othertools"
 )
 
 // This file reports a block's wrong arguments with the lines to write, and finds the errors that they would hide.

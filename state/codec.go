@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"slices"
 
+	"golem/internal/quickjson"
 	"golem/scrolls"
-	"golem/scrolls/quickjson"
 )
 
 // A recordBody is the stored form of a Record. It refers to lineages and glyphs by id; sort and resource have

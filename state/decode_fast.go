@@ -3,8 +3,8 @@ package state
 import (
 	"bytes"
 
+	"golem/internal/quickjson"
 	"golem/scrolls"
-	"golem/scrolls/quickjson"
 )
 
 // decodeRecordFast decodes a record without reflection. ok is false unless text has the layout that encodeRecord

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/quickjson"
 	"golem/scrolls"
-	"golem/scrolls/quickjson"
 )
 
 // An administrator may move a directory and leave a symbolic link in its place (ADR 0102). golem then rewrites the

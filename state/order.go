@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"golem/internal/quickjson"
 	"golem/scrolls"
-	"golem/scrolls/quickjson"
 )
 
 // SetOrder records the order of a lineage's keys in the applied scroll. Removals later run in the reverse order.

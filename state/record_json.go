@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strconv"
 
-	"golem/scrolls/quickjson"
+	"golem/internal/quickjson"
 )
 
 // layerCacheThreshold is the minimum number of layers for which a record's encoded layers are cached. Caching pays off

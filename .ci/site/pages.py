@@ -14,7 +14,7 @@ from render import Document
 HOME = Path("README.md")
 INDEX = Path("docs/README.md")
 KINDS = Path("docs/kinds")
-MODULES = Path("commands/internal/modules")
+MODULES = Path("commands/modules")
 EXAMPLES = Path("examples")
 
 # The pages that the navigation shows below each of these.
@@ -32,7 +32,7 @@ def is_picture(path):
 def url_of(path):
     if path == INDEX:
         return "manual.html"
-    name = str(path).removeprefix("docs/").removeprefix("commands/internal/")
+    name = str(path).removeprefix("docs/").removeprefix("commands/")
     if is_picture(path):
         return name
     if path in (KINDS, MODULES):

@@ -48,7 +48,7 @@ func growthTable(golem string) (string, error) {
 // nestedDirectoriesGoal compares the wall time of a checkpoint of 3,000 nested directories with that of 300.
 func nestedDirectoriesGoal() (goal, error) {
 	const benchmark = "NestedDirectories"
-	said, err := goTool("test", "golem/reconcilers/internal/checkpoint/enginetest", "-vet=off", "-run", "^$", "-bench", benchmark, "-benchtime", "1x", "-count", "3")
+	said, err := goTool("test", "golem/reconcilers/data/checkpoint/enginetest", "-vet=off", "-run", "^$", "-bench", benchmark, "-benchtime", "1x", "-count", "3")
 	deep, shallow := medianOf(said, benchmark, "deep-ms"), medianOf(said, benchmark, "shallow-ms")
 	what := fmt.Sprintf("3,000 / 300 nested directories in a checkpoint (%.0f ms / %.0f ms)", deep, shallow)
 	return goal{what: what, is: deep / shallow, most: mostGrowth}, err

@@ -34,7 +34,7 @@ func TestEachBlockThatAddPrintsValidatesAsPrinted(t *testing.T) {
 		}
 		together += harness.Call{Dir: all.Dir}.Must(t, 0, "add", m.Name, "all").Stdout
 	}
-	folders, _ := filepath.Glob("../../commands/internal/modules/*/main.hcl")
+	folders, _ := filepath.Glob("../../commands/modules/*/main.hcl")
 	if len(names) == 0 || len(names) != len(folders) {
 		t.Errorf("golem add lists %v, and the source has %v", names, folders)
 	}

@@ -17,7 +17,7 @@ func TestAMendedModuleReachesItsCopies(t *testing.T) {
 	in := harness.Call{Dir: b.Dir}
 	harness.Says(t, in.Must(t, 1, "add", "--update").Stderr, "there is no copy of a module of golem's in modules")
 
-	released, err := zip.OpenReader("../../commands/internal/modules/first_release.zip")
+	released, err := zip.OpenReader("../../commands/modules/first_release.zip")
 	b.Must(err)
 	defer released.Close()
 	b.Must(os.CopyFS(filepath.Join(b.Dir, "modules"), released))

@@ -131,7 +131,7 @@ func TestGoInstallKnowsItsVersion(t *testing.T) {
 }
 
 func TestTheTimersUnitsOutliveABuildThatIsKilledForMemory(t *testing.T) {
-	for _, file := range []string{"../../.ci/package/golem.service", "../../commands/internal/modules/pull/main.hcl"} {
+	for _, file := range []string{"../../.ci/package/golem.service", "../../commands/modules/pull/main.hcl"} {
 		harness.Says(t, harness.ReadPage(t, file), "OOMPolicy=continue")
 	}
 }

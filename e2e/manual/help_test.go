@@ -48,7 +48,7 @@ func TestHelpShowsAFewDailyFlagsFirstAndGroupsTheRestByPurpose(t *testing.T) {
 				t.Errorf("golem %s --help has %d flags under %s", name, n, list[1])
 			}
 			if list[1] == "OTHER OPTIONS" {
-				t.Errorf("add these flags of golem %s to flagPurposes in commands/internal/help:\n%s", name, list[2])
+				t.Errorf("add these flags of golem %s to flagPurposes in commands/help:\n%s", name, list[2])
 			}
 		}
 	}

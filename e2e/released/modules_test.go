@@ -95,7 +95,7 @@ func withoutLeftovers(lines []string) []string {
 // withEachModuleChanged returns the example server with moduleChanges. It fails if they leave a module of the release out.
 func withEachModuleChanged(t *testing.T, examples, scroll string) string {
 	t.Helper()
-	modules, err := os.ReadDir(filepath.Join(examples, "../commands/internal/modules"))
+	modules, err := os.ReadDir(filepath.Join(examples, "../commands/modules"))
 	harness.NoError(t, err)
 	for _, module := range modules {
 		if !module.IsDir() || slices.Contains(notInExample, module.Name()) {

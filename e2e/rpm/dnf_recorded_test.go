@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	answersFile = "../../reconcilers/fake/fakednf/testdata/answers.txtar"
-	driverFile  = "../../reconcilers/internal/system/libdnf/driver.py"
+	answersFile = "../../reconcilers/testkit/fakednf/testdata/answers.txtar"
+	driverFile  = "../../reconcilers/system/libdnf/driver.py"
 	// The recording has these in place of the key's fingerprint and id, which each cached tree draws anew.
 	recordedFingerprint, recordedID = "AAAABBBBCCCCDDDDEEEEFFFF000011110123ABCD", "0123abcd"
 

@@ -32,7 +32,7 @@ type othersRun struct {
 
 // TestOthersBytesSurvive writes marks before a change, a repair, a rollback and a destroy. After each run, a mark is in place,
 // or in a backup that the plan named, or the plan said that it cannot be undone. Outside the soak it takes four samples:
-// reconcilers/suite checks the same of each kind without a booted host.
+// reconcilers/testkit/laws checks the same of each kind without a booted host.
 func TestOthersBytesSurvive(t *testing.T) {
 	t.Parallel()
 	m := machine.BootPodman(t)

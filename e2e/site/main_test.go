@@ -55,10 +55,10 @@ func smallRepository(t *testing.T, text string) string {
 	for name, content := range map[string]string{
 		"README.md":          "# golem\n",
 		"examples/README.md": "# Examples\n",
-		"docs/README.md":     "# Manual\n\n## Pages\n\n| [Guide](guide.md) | [Modules](../commands/internal/modules) |\n",
+		"docs/README.md":     "# Manual\n\n## Pages\n\n| [Guide](guide.md) | [Modules](../commands/modules) |\n",
 		"docs/guide.md":      text,
 
-		"commands/internal/modules/web/README.md": text,
+		"commands/modules/web/README.md": text,
 	} {
 		path := filepath.Join(dir, name)
 		check(t, os.MkdirAll(filepath.Dir(path), 0o755))

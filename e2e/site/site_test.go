@@ -65,8 +65,8 @@ func TestTheSite(t *testing.T) {
 
 	t.Run("NavigationHasEveryGuideKindAndModule", func(t *testing.T) {
 		navigation := browse(t, site, desktop, "manual.html")["manual.html"].Navigation
-		toURL := strings.NewReplacer("docs/", "", "commands/internal/", "", "/README.md", ".html", ".md", ".html")
-		for _, pattern := range []string{"docs/[a-z]*.md", "docs/reference/*.md", "docs/kinds/*.md", "commands/internal/modules/*/README.md"} {
+		toURL := strings.NewReplacer("docs/", "", "commands/", "", "/README.md", ".html", ".md", ".html")
+		for _, pattern := range []string{"docs/[a-z]*.md", "docs/reference/*.md", "docs/kinds/*.md", "commands/modules/*/README.md"} {
 			pages, err := fs.Glob(os.DirFS(repository), pattern)
 			if len(pages) == 0 {
 				t.Fatalf("no page matches %s: %v", pattern, err)

@@ -9,14 +9,15 @@ import (
 )
 
 func TestTheArchitectureNamesFilesAndFunctionsThatExist(t *testing.T) {
-	for _, page := range []string{"docs/architecture.md", "docs/file-and-service.md", "reconcilers/internal/backup/README.md"} {
+	for _, page := range []string{"docs/architecture.md", "docs/file-and-service.md", "reconcilers/backup/README.md"} {
 		t.Run(page, func(t *testing.T) { checkMentions(t, page) })
 	}
 }
 
 // shortDirs has the pages' abbreviations of directories, each with the directory above it.
 var shortDirs = map[string]string{
-	"runcmd": "commands/internal", "paths": "reconcilers", "units": "reconcilers", "port": "reconcilers", "host": "reconcilers", "swap": "reconcilers",
+	"runcmd": "commands", "file": "reconcilers/kinds", "service": "reconcilers/kinds", "port": "reconcilers", "host": "reconcilers",
+	"replace": "reconcilers/host",
 }
 
 func checkMentions(t *testing.T, name string) {

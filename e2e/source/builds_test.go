@@ -25,7 +25,7 @@ func TestNoFoldersTestsCompileAnotherPackageAgain(t *testing.T) {
 		t.Fatal("go list names no package that is built for a test, so this test sees nothing")
 	}
 	for tested, others := range rebuilt {
-		t.Errorf("the tests of %s compile %s again\nhint: move the tests that import those into a subfolder enginetest, as in reconcilers/paths/internal",
+		t.Errorf("the tests of %s compile %s again\nhint: move the tests that import those into a subfolder enginetest, as in reconcilers/kinds/file/internal",
 			tested, strings.Join(others, ", "))
 	}
 }

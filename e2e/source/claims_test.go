@@ -21,14 +21,14 @@ func TestOnlyPathsAndAdoptReadTheArgumentOverwrite(t *testing.T) {
 			case err != nil:
 				t.Fatal(err)
 			case !bytes.Contains(source, []byte(`"overwrite"`)):
-			case p.ImportPath == "golem/reconcilers/paths":
+			case p.ImportPath == "golem/reconcilers/kinds/file":
 				isInPaths = true
 			default:
-				t.Errorf("%s/%s reads overwrite: ask reconcilers/internal/claims", p.ImportPath, name)
+				t.Errorf("%s/%s reads overwrite: ask reconcilers/port/claims", p.ImportPath, name)
 			}
 		}
 	})
 	if !isInPaths {
-		t.Error("package paths does not name the argument, so this test sees nothing")
+		t.Error("package file does not name the argument, so this test sees nothing")
 	}
 }

@@ -14,17 +14,13 @@ import (
 	"testing"
 )
 
-// namedKinds has the places where the engine still names a kind. Add none: add a field to traits.Traits instead.
+// namedKinds has the places where the engine still names a kind. Add none: add a field to port.Traits instead.
 var namedKinds = map[string]string{
 	"apply/past_runs.go":       "git",
 	"apply/report_undo.go":     "command",
 	"plan/doubts_unmatched.go": "directory",
 	"plan/shared_scrolls.go":   "apt dnf service file directory dataset",
 	"plan/warnings.go":         "file process container",
-
-	// Package port imports links, which therefore cannot ask the traits.
-	"internal/links/containers.go": "container compose",
-	"internal/links/journal.go":    "link compose",
 }
 
 var kindOrSort = regexp.MustCompile(`(?i)(kind|sort)s?(\(\))?$|^kinds|MakeKey$`)
@@ -93,7 +89,7 @@ func TestTheEngineKnowsNoFurtherKindByName(t *testing.T) {
 	found := map[string][]string{}
 	eachPackage(t, func(p golemPackage) {
 		dir := strings.TrimPrefix(p.ImportPath, "golem/")
-		if top, _, _ := strings.Cut(dir, "/"); !slices.Contains([]string{"apply", "plan", "internal"}, top) {
+		if top, _, _ := strings.Cut(dir, "/"); !slices.Contains([]string{"apply", "plan"}, top) {
 			return
 		}
 		for _, name := range p.GoFiles {
@@ -107,7 +103,7 @@ func TestTheEngineKnowsNoFurtherKindByName(t *testing.T) {
 	for file, kinds := range found {
 		for _, kind := range kinds {
 			if isKind(kind) && !slices.Contains(strings.Fields(namedKinds[file]), kind) {
-				t.Errorf("%s names the kind %q: ask internal/traits", file, kind)
+				t.Errorf("%s names the kind %q: ask its port.Traits", file, kind)
 			}
 		}
 	}

@@ -47,7 +47,7 @@ func TestAKindOnlyDeclaresItsTraitsAtTheStart(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, effect := range effectsAtStart(file) {
-				if effect == "traits.Declare" && name == "traits.go" {
+				if effect == "port.DeclareTraits" && name == "traits.go" {
 					declarations++
 					continue
 				}

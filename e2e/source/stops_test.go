@@ -14,16 +14,15 @@ var unjudgedCall = regexp.MustCompile(`\.ChangeHost\(|systemd\.Systemctl\(|"syst
 
 // unjudgedCallers has the files that may do so, with the reason. Add none for a unit that golem does not own.
 var unjudgedCallers = map[string]string{
-	"reconcilers/checks/rollback.go":               "it acts only on the units of golem's own automatic rollback",
-	"reconcilers/internal/backup/interlock/run.go": "it only starts a backup",
-	"reconcilers/units/deprecated.go":              "it keeps a released name, which golem does not call",
-	"reconcilers/processes/refuse_stop.go":         "it predicts the unit that it asks about",
+	"reconcilers/verify/checks/rollback.go":    "it acts only on the units of golem's own automatic rollback",
+	"reconcilers/backup/interlock/run.go":      "it only starts a backup",
+	"reconcilers/kinds/process/refuse_stop.go": "it predicts the unit that it asks about",
 }
 
 func TestEachStopAndRestartAsksWhetherItIsAllowed(t *testing.T) {
 	seen := map[string]bool{}
 	eachPackage(t, func(p golemPackage) {
-		if _, isForTests := mayImport(p.ImportPath); isForTests || p.ImportPath == "golem/reconcilers/internal/system/systemd" {
+		if _, isForTests := mayImport(p.ImportPath); isForTests || p.ImportPath == "golem/reconcilers/system/systemd" {
 			return
 		}
 		for _, name := range p.GoFiles {

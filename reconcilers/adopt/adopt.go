@@ -7,12 +7,12 @@ import (
 	"path"
 	"strings"
 
+	"golem/internal/pattern"
 	"golem/reconcilers"
-	"golem/reconcilers/internal/kinds/compose"
-	"golem/reconcilers/paths"
+	"golem/reconcilers/kinds/compose"
+	"golem/reconcilers/kinds/file"
 	"golem/reconcilers/port"
 	"golem/scrolls"
-	"golem/scrolls/pattern"
 )
 
 // An Adopted is a glyph that declares an existing resource in its current state.
@@ -30,7 +30,7 @@ func (a *Adopted) Text() []byte {
 	label := path.Base(pathOf(a.Attrs))
 	if a.Kind.LabelAttr != "" {
 		label = port.Str(a.Attrs, a.Kind.LabelAttr)
-	} else if steps := paths.StepTexts(a.Attrs); a.Kind.Name == paths.EntryKind.Name && len(steps) > 0 && steps[len(steps)-1] != "" {
+	} else if steps := file.StepTexts(a.Attrs); a.Kind.Name == file.EntryKind.Name && len(steps) > 0 && steps[len(steps)-1] != "" {
 		label = steps[len(steps)-1]
 	}
 	text := argumentsOf(a.Attrs).content
@@ -83,7 +83,7 @@ func Adopt(ctx context.Context, w *port.World, kind, id string) (adopted *Adopte
 // Otherwise it returns "". It covers region, entry and compose glyphs. Attributes that identify a glyph cannot be hidden,
 // because golem prints them everywhere.
 func secretAttr(ctx context.Context, w *port.World, kind string, a scrolls.Attrs) (string, error) {
-	attr := map[string]string{paths.RegionKind.Name: "content", paths.EntryKind.Name: "value", compose.Kind.Name: "content"}[kind]
+	attr := map[string]string{file.RegionKind.Name: "content", file.EntryKind.Name: "value", compose.Kind.Name: "content"}[kind]
 	if _, ok := a[attr]; !ok {
 		return "", nil
 	}

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/system/passwd"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/passwd"
 )
 
 // firstHumanID is the lowest UID or GID of a regular account. System accounts are below it.

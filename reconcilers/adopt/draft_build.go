@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"golem/reconcilers"
-	"golem/reconcilers/adopt/internal/edits"
+	"golem/reconcilers/adopt/edits"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"

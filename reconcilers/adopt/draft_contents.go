@@ -10,13 +10,13 @@ import (
 	"slices"
 	"strings"
 
-	"golem/reconcilers/adopt/internal/edits"
-	"golem/reconcilers/adopt/internal/secrets"
+	"golem/internal/pattern"
+	"golem/reconcilers/adopt/edits"
+	"golem/reconcilers/adopt/secrets"
 	"golem/reconcilers/host"
-	"golem/reconcilers/paths"
+	"golem/reconcilers/kinds/file"
 	"golem/reconcilers/port"
 	"golem/scrolls"
-	"golem/scrolls/pattern"
 	"golem/state"
 )
 
@@ -130,7 +130,7 @@ func (c *drafter) secretAttrOf(body *content, e edits.Edit) string {
 		whole = e.Label + " = " + text
 	}
 	// A value is also secret if one of its parent keys has a name like "password".
-	isNamed := attr == "value" && slices.ContainsFunc(paths.StepTexts(e.Attrs), func(step string) bool { return secrets.IsSetting(step, text) })
+	isNamed := attr == "value" && slices.ContainsFunc(file.StepTexts(e.Attrs), func(step string) bool { return secrets.IsSetting(step, text) })
 	isNew := (body.isPrivate || secrets.IsKeyFile(body.path)) && !secrets.Plain(text, string(body.shipped))
 	isSecret := isNew || isNamed || len(c.secretsIn(whole)) > 0
 	if port.Absent(e.Attrs) || text == "" || !isSecret {

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
+	"golem/internal/pattern"
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/kinds/databases"
-	"golem/scrolls/pattern"
+	"golem/reconcilers/kinds/database"
 )
 
 // dbconfigName matches the name of a database or user that dbconfig-common created for a package.
@@ -29,7 +29,7 @@ func (c *drafter) addDatabases() error {
 		if pkg == "" {
 			continue
 		}
-		all, err := databases.List(c.ctx, c.w, server[0])
+		all, err := database.List(c.ctx, c.w, server[0])
 		if err != nil {
 			c.remark("%v; golem adopt database NAME declares one", err)
 		}
@@ -46,10 +46,10 @@ func (c *drafter) addDatabases() error {
 }
 
 // tidyDatabase sets a database user's password, and adds remarks about the grants and owners that cannot be declared.
-func (c *drafter) tidyDatabase(it *item, one databases.Listed, all []databases.Listed) {
+func (c *drafter) tidyDatabase(it *item, one database.Listed, all []database.Listed) {
 	args := argumentsOf(it.attrs)
 	owner := cmp.Or(args.owner, "postgres")
-	isOwner := func(user databases.Listed) bool { return user.Kind != one.Kind && user.Name == owner }
+	isOwner := func(user database.Listed) bool { return user.Kind != one.Kind && user.Name == owner }
 	if owner != "postgres" && !slices.ContainsFunc(all, isOwner) {
 		delete(it.attrs, "owner")
 		c.remark("the owner of %s: the role %s cannot log in, and a declared user can", one.Key, host.Quoted(owner))

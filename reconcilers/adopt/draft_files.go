@@ -10,14 +10,14 @@ import (
 	"slices"
 	"strings"
 
-	"golem/reconcilers/adopt/internal/edits"
+	"golem/internal/pattern"
+	"golem/reconcilers/adopt/edits"
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/system/dpkg"
-	"golem/reconcilers/internal/system/linux"
-	"golem/reconcilers/packages"
+	"golem/reconcilers/host/linux"
+	"golem/reconcilers/kinds/apt"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/dpkg"
 	"golem/scrolls"
-	"golem/scrolls/pattern"
 )
 
 // maxProgram is the size of the largest compiled program that is copied beside a scroll.
@@ -219,7 +219,7 @@ func (c *drafter) addRemoved() error {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.unwanted)) {
-		absent(packages.KindName, "name", name, "removed by hand")
+		absent(apt.KindName, "name", name, "removed by hand")
 	}
 	for _, p := range c.removed {
 		absent("file", "path", p, fmt.Sprintf("%s of %s was removed by hand", host.Quoted(p), c.conffiles[p].owner))

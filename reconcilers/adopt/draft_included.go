@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/system/passwd"
+	"golem/reconcilers/system/passwd"
 )
 
 const byInclude = "--include names it"

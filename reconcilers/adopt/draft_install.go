@@ -5,11 +5,11 @@ import (
 	"path"
 	"slices"
 
-	"golem/reconcilers/adopt/internal/secrets"
-	"golem/reconcilers/debconf"
-	"golem/reconcilers/internal/system/dpkg"
+	"golem/internal/pattern"
+	"golem/reconcilers/adopt/secrets"
+	"golem/reconcilers/kinds/debconf"
 	"golem/reconcilers/port"
-	"golem/scrolls/pattern"
+	"golem/reconcilers/system/dpkg"
 )
 
 // An installation holds the installed packages and their dependency graph.

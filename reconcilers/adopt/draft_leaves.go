@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/pattern"
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/system/systemd"
-	"golem/scrolls/pattern"
+	"golem/reconcilers/system/systemd"
 )
 
 // A leaf is a section of the generated scroll. It holds the glyphs of one program, like nginx, or of a general topic.

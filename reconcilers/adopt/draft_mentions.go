@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/pattern"
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/system/passwd"
 	"golem/reconcilers/port"
-	"golem/scrolls/pattern"
+	"golem/reconcilers/system/passwd"
 )
 
 var (

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/dpkg"
 	"golem/scrolls"
 )
 

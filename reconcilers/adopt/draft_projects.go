@@ -8,7 +8,7 @@ import (
 
 	"golem/reconcilers"
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/kinds/compose"
+	"golem/reconcilers/kinds/compose"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )

@@ -4,8 +4,8 @@ import (
 	"path"
 	"slices"
 
+	"golem/internal/pattern"
 	"golem/reconcilers/host"
-	"golem/scrolls/pattern"
 )
 
 var (

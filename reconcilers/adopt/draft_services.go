@@ -7,12 +7,12 @@ import (
 	"slices"
 	"strings"
 
-	"golem/internal/triggers"
+	"golem/internal/pattern"
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/triggers"
+	"golem/reconcilers/system/systemd"
 	"golem/scrolls"
-	"golem/scrolls/pattern"
 )
 
 // A watch lists the paths and packages whose changes must reload or restart a service.

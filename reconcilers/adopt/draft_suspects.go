@@ -8,10 +8,10 @@ import (
 	"strconv"
 	"strings"
 
-	"golem/reconcilers/adopt/internal/secrets"
+	"golem/internal/pattern"
+	"golem/reconcilers/adopt/secrets"
 	"golem/reconcilers/host"
 	"golem/scrolls"
-	"golem/scrolls/pattern"
 )
 
 // fullOfNoise matches public files whose content looks random, like minified scripts and keyrings.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/pattern"
 	"golem/reconcilers/host"
-	"golem/scrolls/pattern"
 )
 
 // This file separates hand-written files from program data in the directory of a site or an application. An apply would

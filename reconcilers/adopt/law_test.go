@@ -17,7 +17,7 @@ import (
 	"golem/reconcilers/adopt"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
-	"golem/reconcilers/suite/applytest"
+	"golem/reconcilers/testkit/applytest"
 	"golem/scrolls"
 	"golem/state"
 )

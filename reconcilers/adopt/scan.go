@@ -13,10 +13,10 @@ import (
 	"unicode/utf8"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/kinds/compose"
-	"golem/reconcilers/internal/system/dpkg"
-	"golem/reconcilers/packages"
+	"golem/reconcilers/kinds/apt"
+	"golem/reconcilers/kinds/compose"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/dpkg"
 	"golem/state"
 )
 
@@ -156,13 +156,13 @@ func (s *scanner) packages() error {
 		switch {
 		case !p.Installed(), p.Name == golemPackage:
 		case p.Hold:
-			s.propose(packages.KindName, resource, "held")
+			s.propose(apt.KindName, resource, "held")
 		case p.Auto:
 		case s.asked[resource] && !p.Essential:
-			s.propose(packages.KindName, resource, "installed by hand")
+			s.propose(apt.KindName, resource, "installed by hand")
 		case isBase:
 		case !needed[p.Name] && !slices.ContainsFunc(p.Provides, func(r dpkg.Relation) bool { return needed[r.Name] }):
-			s.propose(packages.KindName, resource, "installed by hand, and no package needs it")
+			s.propose(apt.KindName, resource, "installed by hand, and no package needs it")
 		}
 	}
 	return err

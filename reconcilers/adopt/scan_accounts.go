@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"golem/reconcilers/accounts"
-	"golem/reconcilers/internal/system/passwd"
+	"golem/internal/pattern"
+	"golem/reconcilers/kinds/user"
 	"golem/reconcilers/port"
-	"golem/scrolls/pattern"
+	"golem/reconcilers/system/passwd"
 )
 
 const madeByHand = "no package made it"
@@ -25,16 +25,16 @@ func (s *scanner) accounts() error {
 	}
 	for _, line := range all[passwd.GroupFile] { // groups first, because users refer to them
 		name := passwd.Field(line, 0)
-		user, _ := all.Line(passwd.PasswdFile, name)
-		comesWithUser := user != "" && passwd.Number(line, passwd.GroupGID) == passwd.Number(user, passwd.PasswdGID)
+		userLine, _ := all.Line(passwd.PasswdFile, name)
+		comesWithUser := userLine != "" && passwd.Number(line, passwd.GroupGID) == passwd.Number(userLine, passwd.PasswdGID)
 		isImplied := known.groups[name] || comesWithUser
-		if accounts.NamePattern().MatchString(name) && !isImplied && !s.scriptNames(name) {
+		if user.NamePattern().MatchString(name) && !isImplied && !s.scriptNames(name) {
 			s.propose("group", name, madeByHand)
 		}
 	}
 	for _, line := range all[passwd.PasswdFile] {
 		name := passwd.Field(line, 0)
-		if !accounts.NamePattern().MatchString(name) {
+		if !user.NamePattern().MatchString(name) {
 			continue // a comment, or a line of NIS
 		}
 		if why := s.whyUser(all, line, known); why != "" {
@@ -59,7 +59,7 @@ func (s *scanner) whyUser(all passwd.Lines, line string, known *knownAccounts) s
 		return "in " + port.NounNames("group", joined) + ", and by no package"
 	case base != "" && (differs(passwd.PasswdShell) || differs(passwd.PasswdHome)):
 		return "not as the base has it"
-	case !s.skips(passwd.Field(line, passwd.PasswdHome)) && accounts.HasKeys(s.ctx, s.w, name):
+	case !s.skips(passwd.Field(line, passwd.PasswdHome)) && user.HasKeys(s.ctx, s.w, name):
 		return "it has SSH keys"
 	}
 	return ""

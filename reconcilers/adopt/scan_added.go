@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/paths"
+	"golem/reconcilers/kinds/file"
 )
 
 // owner returns the package that ships a path, or "".
@@ -47,7 +47,7 @@ func (s *scanner) addedFiles() error {
 		}
 		for _, name := range names {
 			p := path.Join(dir, name)
-			isKnown := s.owner(p) != "" || s.managed.has(paths.DirectoryKind.Name, p)
+			isKnown := s.owner(p) != "" || s.managed.has(file.DirectoryKind.Name, p)
 			if !isKnown && !s.skips(p) && !s.proposeParts(p, "no package has it") {
 				s.unexplored = append(s.unexplored, p)
 			}

@@ -9,10 +9,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"golem/internal/pattern"
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/port"
-	"golem/scrolls/pattern"
+	"golem/reconcilers/system/dpkg"
 )
 
 // findChanged records the packaged files outside /etc that changed after their package was configured.

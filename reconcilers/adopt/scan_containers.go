@@ -5,9 +5,9 @@ import (
 	"maps"
 	"slices"
 
-	"golem/reconcilers/containers"
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/kinds/compose"
+	"golem/reconcilers/kinds/compose"
+	"golem/reconcilers/kinds/container"
 	"golem/scrolls"
 )
 
@@ -17,15 +17,15 @@ var engineDirs = map[string]string{"podman": "/var/lib/containers/storage", "doc
 
 // containers proposes the networks and containers that somebody created by hand. An unreachable engine gets a remark.
 func (s *scanner) containers() error {
-	for _, engine := range containers.Engines {
+	for _, engine := range container.Engines {
 		if n, err := s.w.Look(engineDirs[engine]); err != nil {
 			return err
 		} else if n.Type != host.Dir {
 			continue
 		}
-		images, networks, err := containers.ByHand(s.ctx, s.w, engine)
+		images, networks, err := container.ByHand(s.ctx, s.w, engine)
 		switch {
-		case errors.As(err, new(*containers.NoEngineError)): // the engine was uninstalled, and left its directory
+		case errors.As(err, new(*container.NoEngineError)): // the engine was uninstalled, and left its directory
 			continue
 		case s.ctx.Err() != nil:
 			return s.ctx.Err()
@@ -34,10 +34,10 @@ func (s *scanner) containers() error {
 			continue
 		}
 		for _, name := range networks {
-			s.propose(containers.NetworkKind.Name, name, "made by hand")
+			s.propose(container.NetworkKind.Name, name, "made by hand")
 		}
 		for _, name := range slices.Sorted(maps.Keys(images)) {
-			s.propose(containers.Kind.Name, name, "made by hand, of "+images[name])
+			s.propose(container.Kind.Name, name, "made by hand, of "+images[name])
 		}
 		if engine == "docker" {
 			s.composeProjects()

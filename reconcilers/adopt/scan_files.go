@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/pattern"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/port"
-	"golem/scrolls/pattern"
+	"golem/reconcilers/system/dpkg"
 )
 
 // files proposes the paths in /etc and /usr/local that differ from the packages, and the files changed or added in

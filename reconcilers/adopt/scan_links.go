@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/undo/uses"
 	"golem/reconcilers/port"
+	"golem/reconcilers/undo/uses"
 )
 
 // realPath resolves the symlinks among a path's parents, like a /home that points to another disk. Unlike World.Resolve,

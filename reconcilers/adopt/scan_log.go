@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"golem/reconcilers/internal/system/dpkg"
+	"golem/reconcilers/system/dpkg"
 )
 
 // A dpkgLog holds the times of dpkg's runs, as far back as its log reaches.

@@ -6,10 +6,10 @@ import (
 
 	"golem/reconcilers"
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/kinds/compose"
-	"golem/reconcilers/internal/system/systemd"
+	"golem/reconcilers/kinds/compose"
+	"golem/reconcilers/kinds/service"
 	"golem/reconcilers/port"
-	"golem/reconcilers/units"
+	"golem/reconcilers/system/systemd"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -51,7 +51,7 @@ func readManaged(w *port.World, applied []state.Applied) *managed {
 
 // hasWhole reports whether golem manages a whole resource, not just edits in it.
 func (m *managed) hasWhole(kind, id string) bool {
-	isOwnUnit := kind == units.Kind.Name && m.known[systemd.Dir+"/"+id]
+	isOwnUnit := kind == service.Kind.Name && m.known[systemd.Dir+"/"+id]
 	isKnown := m.known[id] || m.known[string(scrolls.MakeKey(kind, strings.Split(id, ":")...))]
 	return isKnown || isOwnUnit || slices.ContainsFunc(m.trees, func(dir string) bool { return host.Beneath(id, dir) })
 }

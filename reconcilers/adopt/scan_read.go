@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/system/dpkg"
-	"golem/reconcilers/packages"
+	"golem/reconcilers/kinds/apt"
+	"golem/reconcilers/system/dpkg"
 )
 
 // read loads the databases and logs of dpkg, apt and ucf.
@@ -25,7 +25,7 @@ func (s *scanner) read() (err error) {
 	if s.golem, err = os.Executable(); err != nil {
 		return err
 	}
-	if s.dpkg, err = packages.Read(s.ctx, s.w); err != nil {
+	if s.dpkg, err = apt.Read(s.ctx, s.w); err != nil {
 		return err
 	}
 	if err := s.readPackages(); err != nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/bmatcuk/doublestar/v4"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/undo/uses"
 	"golem/reconcilers/port"
+	"golem/reconcilers/undo/uses"
 )
 
 // A Scope holds the paths of --exclude and --include. Each path covers its whole subtree, and the deepest match wins.

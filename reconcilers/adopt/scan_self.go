@@ -1,6 +1,6 @@
 package adopt
 
-import "golem/scrolls/pattern"
+import "golem/internal/pattern"
 
 // A scan leaves out golem's own files and units. Otherwise the generated scroll would partly revert golem's next upgrade.
 // It would also fail on a host that is managed remotely (--on) and has no golem installed.

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/system/dpkg"
+	"golem/reconcilers/system/dpkg"
 )
 
 // maxText is the size of the largest text that a scan reads.

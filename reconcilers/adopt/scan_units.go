@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/system/systemd"
+	"golem/reconcilers/kinds/service"
 	"golem/reconcilers/port"
-	"golem/reconcilers/units"
+	"golem/reconcilers/system/systemd"
 )
 
 const (
@@ -43,7 +43,7 @@ func (s *scanner) units() error {
 		case strings.Contains(unit, "@."): // a template
 		case is == "enabled" && s.isGolemUnit(unit):
 			s.remark("%s: it is golem's own; on another host, install golem, fill /etc/golem and enable it", unit)
-		case is == "masked" && units.MaskedHere(s.w, unit) && !s.exists(helperState+"masked/"+unit): // not masked by a package's removal
+		case is == "masked" && service.MaskedHere(s.w, unit) && !s.exists(helperState+"masked/"+unit): // not masked by a package's removal
 			s.propose("service", unit, "masked")
 		case is == "enabled" && s.isByHand(unit):
 			s.propose("service", unit, "enabled, and of no package")

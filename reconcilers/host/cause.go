@@ -3,7 +3,7 @@ package host
 import (
 	"strings"
 
-	"golem/scrolls/pattern"
+	"golem/internal/pattern"
 )
 
 var (

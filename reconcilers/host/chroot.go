@@ -4,7 +4,7 @@ import (
 	"os"
 	"strconv"
 
-	"golem/reconcilers/internal/system/linux"
+	"golem/reconcilers/host/linux"
 )
 
 // inChroot reports whether golem's root directory is not that of the running system.

@@ -16,9 +16,7 @@ import (
 	"syscall"
 	"time"
 
-	"golem/internal/kills"
-	"golem/internal/unanswered"
-	"golem/reconcilers/internal/system/linux"
+	"golem/reconcilers/host/linux"
 	"golem/scrolls"
 )
 
@@ -182,7 +180,7 @@ func (h *Host) exec(ctx context.Context, c Command) (_ Output, err error) {
 	if c.DefaultUmask {
 		run = withDefaultUmask(run)
 	}
-	killsBefore := kills.Count()
+	killsBefore := OOMKills()
 	err = run()
 	done := Output{out.Bytes(), errs.Bytes()}
 	if errors.Is(context.Cause(ctx), ErrTooMuchOutput) {
@@ -198,13 +196,13 @@ func (h *Host) exec(ctx context.Context, c Command) (_ Output, err error) {
 	if cmd.ProcessState != nil {
 		failed.Code = cmd.ProcessState.ExitCode()
 		status, _ := cmd.ProcessState.Sys().(syscall.WaitStatus)
-		failed.Err = kills.Explain(err, status, failed.Message, kills.Count() > killsBefore)
-		if failed.Code == kills.ShellCode { // callers take a positive code for the program's answer
+		failed.Err = ExplainKill(err, status, failed.Message, OOMKills() > killsBefore)
+		if failed.Code == KilledCode { // callers take a positive code for the program's answer
 			failed.Code = -1
 		}
 	}
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		failed.Err = &unanswered.TimeoutError{Limit: c.Timeout}
+		failed.Err = &TimeoutError{Limit: c.Timeout}
 		failed.Message = ""
 	} else if ctx.Err() != nil {
 		return done, ctx.Err()

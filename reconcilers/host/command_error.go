@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-
-	"golem/internal/kills"
 )
 
 // A CommandError is a command that could not be run, or that ran and failed.
@@ -22,7 +20,7 @@ func (e *CommandError) Error() string {
 	switch {
 	case said == "":
 		said = e.Err.Error()
-	case kills.Is(e.Err) && !strings.Contains(said, e.Err.Error()): // a killed program's last words do not explain its end
+	case IsKilled(e.Err) && !strings.Contains(said, e.Err.Error()): // a killed program's last words do not explain its end
 		said = e.Err.Error() + "\n" + said
 	}
 	return fmt.Sprintf("run %s: %s", e.program(), said)

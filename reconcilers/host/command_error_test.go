@@ -4,8 +4,6 @@ import (
 	"errors"
 	"testing"
 	"time"
-
-	"golem/internal/kills"
 )
 
 func TestAKilledProgramSaysSo(t *testing.T) {
@@ -16,7 +14,7 @@ func TestAKilledProgramSaysSo(t *testing.T) {
 		"echo working >&2; kill -9 $$": "run sh: signal: killed\nworking",
 	} {
 		_, err := h.Query(t.Context(), time.Minute, "sh", "-c", script)
-		if err == nil || err.Error() != want || !kills.Is(err) || !Retryable(err) {
+		if err == nil || err.Error() != want || !IsKilled(err) || !Retryable(err) {
 			t.Errorf("%s: got %q, want %q and a retry", script, err, want)
 		}
 		if failed, _ := errors.AsType[*CommandError](err); failed.Code != -1 || len(h.Unanswered.Take()) != 1 {
@@ -26,7 +24,7 @@ func TestAKilledProgramSaysSo(t *testing.T) {
 }
 
 func TestAProgramThatWasKilledForMemoryIsNotRetried(t *testing.T) {
-	err := &CommandError{Argv: []string{"make"}, Code: -1, Message: "Killed", Err: &kills.Error{IsIndirect: true, IsForMemory: true}}
+	err := &CommandError{Argv: []string{"make"}, Code: -1, Message: "Killed", Err: &KilledError{IsIndirect: true, IsForMemory: true}}
 	if cause, _ := Diagnose(err); cause != "run make: killed by the kernel: out of memory" || Retryable(err) {
 		t.Errorf("the cause is %q, and retryable is %v", cause, Retryable(err))
 	}

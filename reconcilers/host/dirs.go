@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"golem/reconcilers/internal/system/linux"
+	"golem/reconcilers/host/linux"
 )
 
 // Dirs caches open directories, so that many files in one directory need only one path lookup.

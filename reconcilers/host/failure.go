@@ -9,8 +9,6 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
-
-	"golem/internal/kills"
 )
 
 // A Diagnostic is evidence about a failure, such as log lines, collected before the rollback.
@@ -57,7 +55,7 @@ func Retryable(err error) bool {
 // Retryable returns true unless the program does not exist, or the kernel killed it for memory. After such a kill, a second
 // attempt could cost a service its life.
 func (e *CommandError) Retryable() bool {
-	return !errors.Is(e.Err, unix.ENOENT) && !errors.Is(e.Err, exec.ErrNotFound) && !kills.IsForMemory(e.Err)
+	return !errors.Is(e.Err, unix.ENOENT) && !errors.Is(e.Err, exec.ErrNotFound) && !IsKilledForMemory(e.Err)
 }
 
 // Diagnose returns a one-line cause, and the end of the program's stderr as evidence.
@@ -67,7 +65,7 @@ func (e *CommandError) Diagnose() (cause string, found []Diagnostic) {
 	if e.Message == "" || len(lines) == 0 {
 		return cause, nil
 	}
-	if len(lines) > 1 || kills.Is(e.Err) {
+	if len(lines) > 1 || IsKilled(e.Err) {
 		cause = fmt.Sprintf("run %s: %s", e.program(), e.Err)
 	}
 	return cause, []Diagnostic{{"stderr", e.Brief(), lines}}

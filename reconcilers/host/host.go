@@ -30,8 +30,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"golem/internal/runstate"
-	"golem/internal/unanswered"
 	"golem/scrolls"
 )
 
@@ -70,7 +68,7 @@ type Host struct {
 	Secrets scrolls.Secrets
 
 	// Unanswered collects the programs that ran out of time or were killed, for the report.
-	Unanswered unanswered.Log
+	Unanswered UnansweredLog
 
 	// Shows holds the user's display options for plans.
 	Shows struct {
@@ -126,10 +124,9 @@ type Host struct {
 
 	unsynced syncState
 
-	runHolder //nolint:unused // runstate.Of calls its method
+	// Run has the values that the commands, the engine and the kinds hand to each other.
+	Run RunState
 }
-
-type runHolder = runstate.Holder //nolint:unused // Host embeds it
 
 // OpenHost opens the file tree at root; "" is "/".
 func OpenHost(root string) (*Host, error) {

@@ -3,7 +3,7 @@ package host
 import (
 	"syscall"
 
-	"golem/reconcilers/internal/system/proc"
+	"golem/reconcilers/host/proc"
 )
 
 // killTree kills a command's process group, and its descendants in other groups and sessions (apt starts dpkg in a new

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"golem/reconcilers/internal/system/linux"
+	"golem/reconcilers/host/linux"
 )
 
 // runMarked runs a command so that, if golem is killed, the next run can wait for it (see AwaitCommands). It writes the

@@ -5,7 +5,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"golem/reconcilers/internal/system/linux"
+	"golem/reconcilers/host/linux"
 )
 
 // Types of file systems that have neither modes nor owners of their own (linux/magic.h).

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"io"
 
-	"golem/scrolls/quickjson"
+	"golem/internal/quickjson"
 )
 
 // Default modes of new files and directories.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"golem/scrolls/quickjson"
+	"golem/internal/quickjson"
 )
 
 // The journal stores several nodes per change, nearly all of them simple. For speed, this file handles simple nodes without

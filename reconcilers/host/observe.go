@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"golem/reconcilers/internal/system/linux"
+	"golem/reconcilers/host/linux"
 )
 
 // Observe returns the state of a real path. It includes the content of a file of at most keep bytes, and only the hash

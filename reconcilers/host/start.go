@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"golem/scrolls/pattern"
+	"golem/internal/pattern"
 )
 
 // Waiting shows a wait, like "for the network", in the progress display until ended is called.

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"golem/reconcilers/internal/system/linux"
+	"golem/reconcilers/host/linux"
 )
 
 // syncState tracks whether the host has writes that may not be on the disk yet.

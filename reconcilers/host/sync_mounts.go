@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"golem/reconcilers/internal/system/mountinfo"
+	"golem/reconcilers/host/mountinfo"
 )
 
 // A mount holds the fields of a mountinfo line that Sync needs.

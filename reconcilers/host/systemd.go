@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"golem/reconcilers/internal/system/proc"
+	"golem/reconcilers/host/proc"
 )
 
 // QueryTimeout limits a query to systemd or a container engine, which normally answer in milliseconds.

@@ -4,9 +4,6 @@ import (
 	"errors"
 	"path/filepath"
 	"strings"
-
-	"golem/internal/kills"
-	"golem/internal/unanswered"
 )
 
 // recordAnswer keeps Host.Unanswered up to date after a command. An exit code is an answer.
@@ -14,8 +11,8 @@ func (h *Host) recordAnswer(c Command, err error) {
 	id := strings.Join(c.Argv, "\x00")
 	failed, hasRun := errors.AsType[*CommandError](err)
 	switch {
-	case hasRun && (kills.Is(err) || errors.As(err, new(*unanswered.TimeoutError))):
-		h.Unanswered.AddCall(unanswered.Call{ID: id, Program: filepath.Base(failed.program()), Brief: h.briefWithoutSecrets(c), Cause: failed.Err.Error()})
+	case hasRun && (IsKilled(err) || errors.As(err, new(*TimeoutError))):
+		h.Unanswered.AddCall(UnansweredCall{ID: id, Program: filepath.Base(failed.program()), Brief: h.briefWithoutSecrets(c), Cause: failed.Err.Error()})
 	case hasRun || err == nil:
 		h.Unanswered.DropCall(id)
 	}

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"golem/reconcilers/internal/system/linux"
+	"golem/reconcilers/host/linux"
 )
 
 // xattrs are the extended attributes of one object: an open file (FdXattrs), or a link, which cannot

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/pattern"
 	"golem/scrolls"
-	"golem/scrolls/pattern"
 )
 
 // IsTrue reports whether a boolean attribute is set to true.

@@ -17,7 +17,7 @@
 //	Sweep      at the end of the run, plan the removal of unneeded by-products
 //
 // After a crash at any point, Undo of the committed step must restore the state before it.
-// Package suite tests that for every kind.
+// Package laws tests that for every kind.
 //
 // The other files are helpers for reconcilers: step.go builds steps, ledger.go and store.go write to the journal,
 // resolve.go resolves paths, and diff.go and redact.go prepare output.

@@ -6,7 +6,7 @@ import (
 	"iter"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/swap"
+	"golem/reconcilers/host/replace"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -17,7 +17,7 @@ import (
 //
 // A kind asserts each hook that it implements, in its own hooks.go:
 //
-//	var _ port.Halter = Reconciler{}
+//	var _ Halter = Reconciler{}
 //
 // Then a misspelled method does not compile. TestEveryImplementedOptionalInterfaceHasACompileTimeAssertion in package reconcilers fails if a statement is missing.
 
@@ -190,7 +190,7 @@ type Fingerprinter interface {
 
 // Part 2: hooks that serve one package of kinds. A new kind rarely needs them.
 
-// Hooks that reconcilers/packages implements. Other kinds reach PackageManager and AccountMaker through the Go package
+// Hooks that reconcilers/kinds/apt implements. Other kinds reach PackageManager and AccountMaker through the Go package
 // "installed".
 
 // A PackageManager reports the packages that the plan so far installs. A resource is a package's name in the journal.
@@ -207,7 +207,7 @@ type PackageManager interface {
 	// MayMake names, for messages, the packages declared before g that may create a user or group; "" for none.
 	MayMake(w *World, g *scrolls.Glyph, account string) string
 	// FilesBefore yields each package that golem installed, with the state of its configuration paths before the installation.
-	FilesBefore(w *World) iter.Seq2[string, []swap.PathNode]
+	FilesBefore(w *World) iter.Seq2[string, []replace.PathNode]
 }
 
 // An AccountMaker is a PackageManager that records which accounts its packages create.
@@ -229,7 +229,7 @@ type Parted interface {
 	Among(others []any) bool
 }
 
-// Hooks that reconcilers/accounts implements. Other kinds reach them through the Go package "installed".
+// Hooks that reconcilers/kinds/user implements. Other kinds reach them through the Go package "installed".
 
 // A HomeMaker reports the home directories that golem created for users.
 type HomeMaker interface {
@@ -241,7 +241,7 @@ type HomeMaker interface {
 	MadeHomeBefore(t *Turn) string
 }
 
-// Hooks that reconcilers/units implements.
+// Hooks that reconcilers/kinds/service implements.
 
 // A Reviewer validates the glyphs of all kinds. The plan calls it once, after Locate and before the first Turn.
 type Reviewer interface {
@@ -260,7 +260,7 @@ type LastFirer interface {
 	FiresLast()
 }
 
-// Hooks that reconcilers/command implements.
+// Hooks that reconcilers/kinds/command implements.
 
 // A Trier can make a trial run of a command without changing the host, so that the next plan shows its effects.
 type Trier interface {
@@ -273,7 +273,7 @@ type Trier interface {
 	Recall(h *host.Host, saved json.RawMessage, dir string) error
 }
 
-// Hooks that reconcilers/containers implements.
+// Hooks that reconcilers/kinds/container implements.
 
 // A PortTeller tracks which network ports its changes release. For all other reconcilers, the plan assumes that a change
 // which runs programs may release any port.
@@ -282,14 +282,14 @@ type PortTeller interface {
 	TellsPorts()
 }
 
-// Hooks that reconcilers/archives implements.
+// Hooks that reconcilers/kinds/archive implements.
 
 // A Leaver completes the step for a removed glyph with on_undeclare = "leave". It is called in place of Prepare.
 type Leaver interface {
 	PrepareLeft(w *World, t *Turn) error
 }
 
-// Hooks that reconcilers/mounts implements.
+// Hooks that reconcilers/kinds/mount implements.
 
 // A RebootRecoverer cleans up if the host rebooted after golem crashed. For example, the boot may have mounted a line
 // that the crashed run added to /etc/fstab. Recovery calls it after undoing each change, of any resource type. It must

@@ -11,7 +11,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/swap"
+	"golem/reconcilers/host/replace"
 	"golem/state"
 )
 
@@ -154,9 +154,9 @@ func RestoreKept(h *host.Host, blobs host.Blobs, k *state.Kept, path string) err
 	if now.Type != host.Absent {
 		return &OccupiedError{Path: at.Real, ID: k.ID}
 	}
-	b := swap.NewBatch(h, blobs, func(string, host.Node, string, func() (*os.File, error)) error { return swap.ErrMoved }, 1)
+	b := replace.NewBatch(h, blobs, func(string, host.Node, string, func() (*os.File, error)) error { return replace.ErrMoved }, 1)
 	defer b.Close()
-	_, err = b.Run(context.Background(), []*swap.Replacement{{Path: at.Real, From: now, To: n, Temp: swap.TempName()}})
+	_, err = b.Run(context.Background(), []*replace.Replacement{{Path: at.Real, From: now, To: n, Temp: replace.TempName()}})
 	return err
 }
 

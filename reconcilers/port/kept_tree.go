@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/system/selinux"
+	"golem/reconcilers/host/selinux"
 	"golem/state"
 )
 

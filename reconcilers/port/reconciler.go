@@ -74,7 +74,7 @@ type Mistake struct {
 //
 // Pruning deletes all content whose hash no longer appears in the journal, either in a JSON field called "blob" (at any
 // depth) or in a glyph's file reference. So a kind must store each hash that its undo needs in such a field, as
-// host.Node does. Package suite checks that.
+// host.Node does. Package laws checks that.
 type Store interface {
 	host.Blobs
 	// Put stores data. It becomes durable when the next step is committed.

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"path"
 
-	"golem/internal/links"
 	"golem/reconcilers/host"
+	"golem/reconcilers/host/links"
 	"golem/state"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/swap"
+	"golem/reconcilers/host/replace"
 	"golem/state"
 )
 
@@ -47,7 +47,7 @@ func StoreLocal(store Store, file, hash string) error {
 }
 
 // StoreFiles stores the files' contents in the journal, and sets Blob in each node.
-func (w *World) StoreFiles(store Store, files []swap.PathNode) error {
+func (w *World) StoreFiles(store Store, files []replace.PathNode) error {
 	for i := range files {
 		if err := w.StoreNode(store, files[i].Path, files[i].Node); err != nil {
 			return err
@@ -59,20 +59,20 @@ func (w *World) StoreFiles(store Store, files []swap.PathNode) error {
 
 // PutFiles brings each path to its given state. It backs up a replaced file unless known returns true for it.
 // It never replaces a directory. It recreates missing parents, and removes the temporary files of a crashed earlier call.
-func (w *World) PutFiles(ctx context.Context, keep swap.Keeper, files []swap.PathNode, known func(path string, n host.Node) bool) error {
-	b := swap.NewBatch(w.Host, w.Blobs, keep, len(files))
+func (w *World) PutFiles(ctx context.Context, keep replace.Keeper, files []replace.PathNode, known func(path string, n host.Node) bool) error {
+	b := replace.NewBatch(w.Host, w.Blobs, keep, len(files))
 	defer b.Close()
 	b.Around = w.Around
 	for _, f := range files {
-		temp := swap.TempNameOf(f.Path)
-		if err := b.ClearTemp(swap.Reversal{Path: f.Path, Before: f.Node, After: f.Node, Temp: temp}); err != nil {
+		temp := replace.TempNameOf(f.Path)
+		if err := b.ClearTemp(replace.Reversal{Path: f.Path, Before: f.Node, After: f.Node, Temp: temp}); err != nil {
 			return err
 		}
-		err := b.Put(ctx, f.Path, temp, func(s *swap.Replacement) {
+		err := b.Put(ctx, f.Path, temp, func(s *replace.Replacement) {
 			if s.From.Type == host.Absent || (s.From.Type != host.Dir && f.Node.Type != host.Dir) {
 				s.To = f.Node
 			}
-			if s.From.Type == host.File && s.Way() != swap.WayNone && known(f.Path, s.From) {
+			if s.From.Type == host.File && s.Way() != replace.WayNone && known(f.Path, s.From) {
 				s.Known = s.From.Hash
 			}
 		})
@@ -85,7 +85,7 @@ func (w *World) PutFiles(ctx context.Context, keep swap.Keeper, files []swap.Pat
 
 // KeeperFor returns a function that saves backups in store while step is applied or undone.
 // The backups are marked sensitive if step, or any of the changes applied with it (others), has a secret.
-func KeeperFor(store Store, step *state.Step, others ...*Turn) swap.Keeper {
+func KeeperFor(store Store, step *state.Step, others ...*Turn) replace.Keeper {
 	hides := hasSecret(step) || slices.ContainsFunc(others, func(t *Turn) bool { return hasSecret(t.Step) })
 	return func(path string, n host.Node, reason string, open func() (*os.File, error)) error {
 		k := KeptNote(path, n, reason)

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/swap"
+	"golem/reconcilers/host/replace"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -121,7 +121,7 @@ type Turn struct {
 	// Work holds the reconciler's private data.
 	Work any
 	// Replacement is the change of a path, for reconcilers that change one.
-	Replacement *swap.Replacement
+	Replacement *replace.Replacement
 
 	// Only package paths uses the remaining fields.
 

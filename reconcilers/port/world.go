@@ -5,8 +5,8 @@ import (
 	"path"
 	"time"
 
-	"golem/internal/due"
 	"golem/reconcilers/host"
+	"golem/reconcilers/port/due"
 	"golem/scrolls"
 	"golem/state"
 )

@@ -45,7 +45,7 @@ func FunctionsInTheSource(t *testing.T) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	pure, err := filepath.Glob("../../scrolls/internal/funcs/*.go")
+	pure, err := filepath.Glob("../../scrolls/funcs/*.go")
 	if err != nil {
 		t.Fatal(err)
 	}

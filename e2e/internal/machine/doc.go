@@ -23,8 +23,8 @@
 //
 // [Machine.Print] and [Machine.Same] compare every path, package, mark, debconf answer, unit file and running unit.
 //
-// The simulated programs of reconcilers/fake give the answers that the real ones gave on Debian 11, 12 and 13
-// (reconcilers/fake/testdata/answers). Tests on booted hosts compare those with today's. This records them anew:
+// The simulated programs of reconcilers/testkit/fake give the answers that the real ones gave on Debian 11, 12 and 13
+// (reconcilers/testkit/fake/testdata/answers). Tests on booted hosts compare those with today's. This records them anew:
 //
 //	GOLEM_SUITE=trixie go test ./e2e/packages ./e2e/units ./e2e/users ./e2e/containers \
 //		-run 'TestAptInstalls|TestMasks|TestUserMistakes|TestContainersOf' -update

@@ -6,7 +6,7 @@ import (
 )
 
 // ModulesDir has the modules that come with golem, as seen from a room of e2e.
-const ModulesDir = "../../commands/internal/modules"
+const ModulesDir = "../../commands/modules"
 
 // AddModules puts modules that come with golem beside the scroll that Declare writes, into Site/modules.
 func (m *Machine) AddModules(names ...string) {

@@ -20,7 +20,7 @@ import (
 
 // answersDir has what programs were seen to say, a folder for each release of Debian. The stand-ins that golem's other
 // tests run on are held to it, and so is what reads the answers.
-const answersDir = "../../reconcilers/fake/testdata/answers"
+const answersDir = "../../reconcilers/testkit/fake/testdata/answers"
 
 // Recorded asks programs on the host, each in a line for the shell, and holds what they say to what lies in the tests'
 // data for this release. With -update it writes that anew. Debian testing changes daily and has no such data: its

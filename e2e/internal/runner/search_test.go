@@ -76,7 +76,7 @@ func TestAJobsTestsAreFoundThroughTheHelpers(t *testing.T) {
 		laws(t):       {"TestLawAFailureFollowsThePolicyAndStaysInItsLeaf", "TestFailureAtEveryCall"},
 		"steady.Soak": {"TestCrashInRecovery", "TestLawAFailureFollowsThePolicyAndStaysInItsLeaf"},
 	} {
-		j := job{dir: root, patterns: []string{"./apply/internal/enginetest"}, using: strings.Fields(using), run: regexp.MustCompile("")}
+		j := job{dir: root, patterns: []string{"./apply/enginetest"}, using: strings.Fields(using), run: regexp.MustCompile("")}
 		selected, err := j.selectTests(nil)
 		if err != nil {
 			t.Fatal(err)

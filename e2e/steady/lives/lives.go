@@ -7,7 +7,7 @@
 //
 // A life's name replays it:
 //
-//	GOLEM_LIFE=apt,destroy,cron,move go test ./reconcilers/packages -run TakesNothingThatIsInUse
+//	GOLEM_LIFE=apt,destroy,cron,move go test ./reconcilers/kinds/apt -run TakesNothingThatIsInUse
 package lives
 
 import (

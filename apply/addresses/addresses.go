@@ -1,0 +1,148 @@
+// Package addresses checks that a new URL gives the bytes of its checksum (ADR 0210).
+//
+// The kinds find a download by its checksum alone, in the journal or on the host. So a new version's URL with the old version's
+// checksum would install the old version.
+package addresses
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/kit/fetch"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// A Checker downloads each new URL once in a run, however often the run plans.
+type Checker struct {
+	// Refusal is the error of the last URL that gave other bytes or an HTTP error, or nil.
+	Refusal error
+	results map[address]error
+}
+
+// An address is a source with its checksum. url is "" for a file of the scroll.
+type address struct{ url, sum string }
+
+func addressOf(g *scrolls.Glyph) address {
+	url, _ := g.Attrs["source"].(string)
+	return address{url, fetch.Checksum(g.Attrs)}
+}
+
+// Check downloads the declared URLs whose checksum golem knows from another source. It returns a warning for each server
+// that gives no answer, and a port.UnavailableError for the first that gives other bytes or an error.
+func (c *Checker) Check(ctx context.Context, w *port.World, declared []*scrolls.Glyph, applied []state.Applied, past History) (warnings []port.Warning, _ error) {
+	suspect, err := withNewAddress(declared, applied, past)
+	if err != nil {
+		return nil, err
+	}
+	for _, g := range suspect {
+		err := c.download(ctx, w, g)
+		switch down, isDownload := errors.AsType[*fetch.DownloadError](err); {
+		case err == nil:
+		case !isDownload || ctx.Err() != nil:
+			return nil, err
+		case down.HasAnswer:
+			c.Refusal = port.WithHint(fmt.Sprintf("%s: %v", g.Key, down), "source is new, and sha256 is not: write the new file's sha256, or correct the URL")
+			return nil, &port.UnavailableError{Keys: []scrolls.Key{g.Key}, Err: c.Refusal}
+		default:
+			warnings = append(warnings, port.Warning{Key: g.Key, Argument: "source", Message: fmt.Sprintf(
+				"The source is new, and its sha256 is not. golem could not download it (%v), and uses the bytes with that checksum "+
+					"from the other source. If this is a new version, write its sha256.", down.Err)})
+		}
+	}
+	return warnings, nil
+}
+
+func (c *Checker) download(ctx context.Context, w *port.World, g *scrolls.Glyph) error {
+	a := addressOf(g)
+	err, isDone := c.results[a]
+	if isDone {
+		return err
+	}
+	if c.results == nil {
+		c.results = map[address]error{}
+	}
+	c.results[a] = fetch.Download(ctx, w, g)
+	return c.results[a]
+}
+
+// A History has the earlier revisions of a host's scrolls, and the contents that they used.
+type History interface {
+	host.Blobs
+	Revisions(lineage string) ([]*state.Revision, error)
+	Revision(lineage string, number int) (*state.Revision, error)
+}
+
+// withNewAddress returns the declared glyphs whose URL is not applied with its checksum, while another source has that checksum.
+// The other source may be one that is no longer applied, if the journal still has its bytes.
+func withNewAddress(declared []*scrolls.Glyph, applied []state.Applied, past History) (suspect []*scrolls.Glyph, _ error) {
+	var remote []*scrolls.Glyph
+	for _, g := range declared {
+		if a := addressOf(g); a.url != "" && a.sum != "" {
+			remote = append(remote, g)
+		}
+	}
+	if len(remote) == 0 {
+		return nil, nil
+	}
+	isApplied, urlsBySum := map[address]bool{}, map[string][]string{}
+	for _, one := range applied {
+		a := addressOf(one.Glyph)
+		isApplied[a], urlsBySum[a.sum] = true, append(urlsBySum[a.sum], a.url)
+	}
+	for _, g := range remote {
+		a := addressOf(g)
+		urlsBySum[a.sum] = append(urlsBySum[a.sum], a.url)
+	}
+	readEarlier := sync.OnceValues(func() (map[string][]string, error) { return earlierURLs(past) })
+	for _, g := range remote {
+		a := addressOf(g)
+		switch {
+		case isApplied[a]:
+		case slices.ContainsFunc(urlsBySum[a.sum], func(url string) bool { return url != a.url }):
+			suspect = append(suspect, g)
+		case hasBytes(past, a.sum):
+			earlier, err := readEarlier()
+			if err != nil {
+				return nil, err
+			}
+			if urls := earlier[a.sum]; len(urls) > 0 && !slices.Contains(urls, a.url) {
+				suspect = append(suspect, g)
+			}
+		}
+	}
+	return suspect, nil
+}
+
+func hasBytes(past History, sum string) bool {
+	kept, _, err := past.OpenBlob(sum)
+	return err == nil && kept.Close() == nil
+}
+
+// earlierURLs returns, by checksum, the sources of all revisions.
+func earlierURLs(past History) (map[string][]string, error) {
+	revisions, err := past.Revisions("")
+	if err != nil {
+		return nil, err
+	}
+	urlsBySum := map[string][]string{}
+	for _, listed := range revisions {
+		revision, err := past.Revision(listed.Lineage, listed.Number)
+		if err != nil {
+			return nil, err
+		}
+		for _, leaf := range revision.Declared {
+			for _, g := range leaf.Glyphs {
+				if a := addressOf(g); a.sum != "" && !slices.Contains(urlsBySum[a.sum], a.url) {
+					urlsBySum[a.sum] = append(urlsBySum[a.sum], a.url)
+				}
+			}
+		}
+	}
+	return urlsBySum, nil
+}

@@ -1,0 +1,291 @@
+package fleet
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"io"
+	"time"
+
+	"golem/apply"
+	"golem/commands/fleet/notes"
+	"golem/commands/fleet/rollout"
+	"golem/commands/status"
+	"golem/plan"
+	"golem/reconcilers/host"
+	"golem/reconcilers/verify/checks"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// A frame is one message on the wire: a kind byte, a four-byte length, and the body. Both sides run the same build of
+// golem, so the format has no version.
+type frame struct {
+	kind byte
+	body []byte
+}
+
+// The kinds of frames. The local golem sends the lowercase ones, and the remote golem the uppercase ones.
+const (
+	framePing = 'p' // keepalive, in both directions
+
+	frameRequest    = 'q' // a request, as JSON
+	frameFileStart  = 'f' // starts an upload: the file's hash, or planFileName; frameFileData frames follow
+	frameFileData   = 'b'
+	frameInterrupt  = 'i'
+	frameKeystrokes = 'k' // input from the user's terminal
+	frameResize     = 'w' // the new TerminalSize, as JSON
+	frameInput      = 'n' // a chunk of standard input, sent on request; empty at EOF
+	frameBye        = 'x' // all responses arrived, so the host may delete its stored outcomes
+
+	frameResponse     = 'A' // a response, as JSON
+	frameOutput       = 'O' // standard output, for JobOptions.StreamStdout
+	frameInputRequest = 'W' // asks for the next frameInput
+	framePlanFile     = 'S' // a chunk of the plan file, for JobOptions.SavePlan
+	frameLog          = 'L' // a log line
+	frameActivity     = 'D' // progress text for the host's status line
+)
+
+const (
+	maxFrameSize = 128 << 20
+	chunkSize    = 64 << 10
+)
+
+// The timing of a connection. These are variables so that tests can shorten them.
+var (
+	pingInterval    = 5 * time.Second
+	idleTimeout     = 30 * time.Second
+	loginTimeout    = time.Minute
+	exitGracePeriod = 2 * time.Second // how long ssh gets to exit before it is killed
+)
+
+var (
+	errProtocol        = errors.New("it answers what no golem would")
+	errResponseTooLong = errors.New("its answer is too long, or has no end")
+	errIdleTimeout     = errors.New("the connection went silent")
+)
+
+func (f frame) encode() []byte {
+	b := append(make([]byte, 0, 5+len(f.body)), f.kind)
+	return append(binary.BigEndian.AppendUint32(b, uint32(len(f.body))), f.body...)
+}
+
+// readFrame reads one frame. It allocates as bytes arrive, so that a false length cannot exhaust memory.
+func readFrame(r *bufio.Reader) (frame, error) {
+	var head [5]byte
+	if _, err := io.ReadFull(r, head[:]); err != nil {
+		return frame{}, err
+	}
+	size := binary.BigEndian.Uint32(head[1:])
+	if !bytes.ContainsRune([]byte("pqfbikwnxAOWSLD"), rune(head[0])) {
+		return frame{}, errProtocol
+	}
+	if size > maxFrameSize {
+		return frame{}, errResponseTooLong
+	}
+	var body bytes.Buffer
+	_, err := io.CopyN(&body, r, int64(size))
+	return frame{head[0], body.Bytes()}, err
+}
+
+// A request is one query or one command for the remote golem.
+type request struct {
+	// Args is the command line. Its flags name the host's root and journal.
+	Args []scrolls.ExactText `json:",omitempty"`
+
+	Facts             bool               `json:",omitempty"`
+	Disk              *scrolls.DiskQuery `json:",omitempty"`
+	Data              *dataQuery         `json:",omitempty"`
+	QueryMissingFiles []string           `json:",omitempty"` // asks which of these files, by hash, must be uploaded
+	QueryRuns         *string            `json:",omitempty"` // asks for the past runs of the named scroll; "" means all
+	Selection         apply.Selection    `json:",omitzero"`  // narrows QueryRuns
+	QueryCommit       *string            `json:",omitempty"` // asks for the last applied commit of the named scroll
+	QueryCheckouts    bool               `json:",omitempty"` // asks for the checkouts of all scrolls
+	QueryClones       bool               `json:",omitempty"` // asks for the AppliedClones
+	QueryReboot       bool               `json:",omitempty"` // asks for the progress of the last reboot
+	QueryOutcome      string             `json:",omitempty"` // asks for the outcome of an earlier job, by its OutcomeID
+	Order             *JobOptions        `json:",omitempty"`
+	// RecordRollback asks the host to store or remove this note.
+	RecordRollback *notes.MissedRollback `json:",omitempty"`
+	// Scroll is the encoded scroll for this and all later commands on the connection.
+	Scroll json.RawMessage `json:",omitempty"`
+}
+
+// A dataQuery asks the host to evaluate a data block.
+type dataQuery struct {
+	Stored json.RawMessage
+	Label  string
+}
+
+// A response answers a request. Only the requested fields are set.
+type response struct {
+	Failed *Outcome `json:",omitempty"` // set if the request itself failed
+	Error  string   `json:",omitempty"` // why a file or data could not be read
+
+	Facts   map[string]any        `json:",omitempty"`
+	Policy  scrolls.ExactText     `json:",omitempty"` // the path of golem.hcl, whose content is in Disk
+	Disk    scrolls.DiskAnswer    `json:",omitzero"`
+	Values  map[string]string     `json:",omitempty"`
+	Lacks   []string              `json:",omitempty"`
+	Commit  string                `json:",omitempty"`
+	Matched string                `json:",omitempty"` // the commit of the host's status.Match, sent with Commit
+	Clones  AppliedClones         `json:",omitempty"`
+	Runs    *apply.PastRuns       `json:",omitempty"`
+	Now     time.Time             `json:",omitzero"` // the host's clock, sent with Runs
+	Reboot  *apply.RebootProgress `json:",omitempty"`
+	Outcome *Outcome              `json:",omitempty"`
+
+	IsLocked bool `json:",omitempty"` // another golem holds the journal; sent with a Reboot that is over
+
+	MissedRollbacks []notes.MissedRollback `json:",omitempty"` // sent with Runs
+	Checkouts       []checkout             `json:",omitempty"` // sent with Runs, too
+}
+
+// JobOptions holds the options with which the remote golem runs a command.
+type JobOptions struct {
+	Origin           state.Origin
+	Clone            Clone `json:",omitzero"`
+	IsScrollAssigned bool  `json:",omitempty"` // the inventory names the scroll for this host
+	// Siblings names the host's other scrolls in this run. MayWait is true if one of them is about to change the host first.
+	Siblings []string `json:",omitempty"`
+	MayWait  bool     `json:",omitempty"`
+	// HasLaterScroll is true if one of the siblings runs after this scroll. FollowsReboot is true if the plan of an earlier one
+	// announces a reboot.
+	HasLaterScroll bool `json:",omitempty"`
+	FollowsReboot  bool `json:",omitempty"`
+	// Blocked lists the leaves that --no-repeat excludes on other hosts, to be skipped here too. IsPlainRollback is true
+	// for a rollback in which the user gave no --to. ChosenAt is then the host's newest revision when golem chose the release.
+	Blocked         apply.Blocks `json:",omitempty"`
+	IsPlainRollback bool         `json:",omitempty"`
+	ChosenAt        int          `json:",omitempty"`
+	// LoadError is why the scroll did not load. The run fails with it, so that golem status shows the failure.
+	LoadError string `json:",omitempty"`
+	// StopAfterPlan ends the job after planning. To apply that plan, send a second job with ApprovedPlan set to the first
+	// job's Outcome.Shown. The second job plans again, and fails if the plans differ.
+	StopAfterPlan bool            `json:",omitempty"`
+	ApprovedPlan  json.RawMessage `json:",omitempty"`
+	// OutcomeID, if set, is an ID under which the host stores the outcome, so that it survives a lost connection.
+	OutcomeID string `json:",omitempty"`
+	// SavePlan asks the host to send its plan file, for --out. SavedPlanName, if set, runs the command on the uploaded
+	// plan file, and is that file's name in error messages. Sources is the digest of the scroll's local files, or "" if
+	// they are missing.
+	SavePlan      bool   `json:",omitempty"`
+	SavedPlanName string `json:",omitempty"`
+	Sources       string `json:",omitempty"`
+	// Pins has the commits that git checkouts must get. SharedMigrations is that of host.RunState.
+	Pins             host.Pins `json:",omitempty"`
+	SharedMigrations []string  `json:",omitempty"`
+	// ForwardStdin forwards the local standard input to the command.
+	ForwardStdin bool `json:",omitempty"`
+	// Health is the request for the command compare-checks.
+	Health *HealthRequest `json:",omitempty"`
+	// Drain is the request for the command drain-state.
+	Drain *DrainRequest `json:",omitempty"`
+
+	CanAsk       bool // a user is present to approve the plan
+	IsAttended   bool // a user sees any failure, so the on_failure hook need not run
+	Color        bool
+	Columns      int
+	SendEventLog bool // send a log line (frameLog) for each logged apply.Event
+	SendProgress bool // send progress updates (apply.Activity)
+	OmitPlan     bool // a run prints only its report
+	StreamStdout bool // stream standard output instead of collecting it
+	// Terminal, if set, runs the command on a pseudo-terminal of this size, with TERM=Term. It implies StreamStdout.
+	Terminal *TerminalSize `json:",omitempty"`
+	Term     string        `json:",omitempty"`
+}
+
+// A TerminalSize is the size of a terminal.
+type TerminalSize struct{ Columns, Rows int }
+
+// An Outcome is the result of a command on a host.
+type Outcome struct {
+	Code           int
+	Faults         []RemoteError `json:",omitempty"`
+	Stdout, Stderr []byte        `json:",omitempty"`
+	// AwaitsApproval is true if the run has changes and stopped for approval. To apply them, pass Shown as ApprovedPlan.
+	AwaitsApproval bool            `json:",omitempty"`
+	Shown          json.RawMessage `json:",omitempty"`
+	// IsAsApproved is true if the plan of a job with both StopAfterPlan and ApprovedPlan equals the approved one.
+	IsAsApproved bool `json:",omitempty"`
+	// WaitsBecause says why a scroll with MayWait cannot be planned yet. IsNew is true if the host does not have the scroll.
+	WaitsBecause string `json:",omitempty"`
+	IsNew        bool   `json:",omitempty"`
+	// Run summarizes the report, or the plan that awaits approval. It is nil if there is neither.
+	Run                *apply.HostRun `json:",omitempty"`
+	Ran                bool           `json:",omitempty"` // the run started to apply its plan
+	NotInEffect        bool           `json:",omitempty"` // the report lists a change that is not in effect
+	Undone             bool           `json:",omitempty"` // a copy of Run.Undone, which Run's JSON omits
+	AwaitsConfirmation bool           `json:",omitempty"` // the run is rolled back unless it is confirmed
+	Reboots            *plan.Reboots  `json:",omitempty"` // set if the plan includes a reboot, or the finished run needs one
+	// Packages lists the packages that a planned upgrade changes. RebootLikely is true if any may need a reboot.
+	Packages     []string `json:",omitempty"`
+	RebootLikely bool     `json:",omitempty"`
+	// LacksSources is true if an upgrade succeeded without some apt sources or packages. The rollout continues, but ends
+	// with exitPartial.
+	LacksSources bool `json:",omitempty"`
+	// Deletions has a sentence for each checkpoint that the run has deleted.
+	Deletions []string `json:",omitempty"`
+	// Scroll is the scroll's name. Blocks lists its leaves that --no-repeat skips on this host. OnlyBlocked is true if
+	// those skipped leaves are the only failure.
+	Scroll      string       `json:",omitempty"`
+	Blocks      apply.Blocks `json:",omitempty"`
+	Retry       *apply.Retry `json:",omitempty"`
+	OnlyBlocked bool         `json:",omitempty"`
+	// OnlyWorse is true if the run made all its changes, and broke a check. Expected has the effects that its plan announced.
+	OnlyWorse bool            `json:",omitempty"`
+	Expected  checks.Expected `json:",omitzero"`
+	// HasChanges is true if golem plan shows changes. Health is the answer of compare-checks.
+	HasChanges bool         `json:",omitempty"`
+	Health     HealthResult `json:",omitzero"`
+	// Commits has the commit of each git branch that the command has used. Migrations lists those of its plan.
+	Commits    host.Pins       `json:",omitempty"`
+	Migrations []HostMigration `json:",omitempty"`
+	// RestoredDatabase is true if the command has restored a database from the backup.
+	RestoredDatabase bool `json:",omitempty"`
+	// Condition is the answer of drain-state. IsDestroy is true if the run destroys a scroll, also by a saved plan or a rollback.
+	Condition rollout.Condition `json:",omitzero"`
+	IsDestroy bool              `json:",omitempty"`
+	// Origins maps scroll names to where they were applied from. Only golem status sets it.
+	Origins map[string]status.Origin `json:",omitempty"`
+
+	Paused         *plan.Pause `json:",omitempty"` // the pause that blocked the run, or that its plan shows
+	Hostname       string      `json:",omitempty"` // the host's own name, as printed in the plan's heading
+	IsUnprivileged bool        `json:",omitempty"` // golem did not run as root
+	Outdated       string      `json:",omitempty"` // why the run must be followed by another, like a replaced key for secrets
+}
+
+// A RemoteError is one error of a command, redacted by the host.
+type RemoteError struct {
+	Text, Hint   string
+	IsUsageError bool `json:",omitempty"` // the command line is invalid, regardless of the host
+	// Diagnostics holds diagnostics without source snippets, because the host does not have the scroll's text.
+	Diagnostics []scrolls.Told       `json:",omitempty"`
+	Sources     []scrolls.SourceText `json:",omitempty"` // source text for diagnostics in the host's own files
+}
+
+// The exit codes of a command, as docs/commands.md lists them.
+const (
+	exitOK          = 0
+	exitError       = 1
+	exitChanges     = 2
+	exitPartial     = 3
+	exitLocked      = 4
+	exitStale       = 5
+	exitInterrupted = 130
+)
+
+func toExactTexts(texts []string) []scrolls.ExactText {
+	return convertEach(texts, func(text string) scrolls.ExactText { return scrolls.ExactText(text) })
+}
+
+// convertEach returns the result of convert for each element, in order. The result is never nil.
+func convertEach[From, To any](all []From, convert func(From) To) []To {
+	converted := make([]To, len(all))
+	for i, one := range all {
+		converted[i] = convert(one)
+	}
+	return converted
+}

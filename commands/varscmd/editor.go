@@ -1,0 +1,110 @@
+package varscmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"golem/commands/ui"
+	"golem/reconcilers/port"
+)
+
+// A workCopy is the clear text of a file, in a private directory in memory.
+type workCopy struct {
+	memoryDir string // holds the private directory
+	path      string
+	cleaner   *exec.Cmd
+	keepAlive io.Closer // the cleaner's input
+}
+
+// newWorkCopy writes text to a file with the given base name. The caller must call remove.
+func newWorkCopy(base string, text []byte) (*workCopy, error) {
+	for _, memoryDir := range memoryDirs() {
+		dir, err := os.MkdirTemp(memoryDir, "golem-vars-")
+		if err != nil { // after su, the runtime directory is another user's
+			continue
+		}
+		w := &workCopy{memoryDir: memoryDir, path: filepath.Join(dir, base)}
+		if err := w.startCleaner(); err != nil {
+			return nil, errors.Join(fmt.Errorf("start sh: %w", err), os.Remove(dir))
+		}
+		if err := os.WriteFile(w.path, text, 0o600); err != nil {
+			return nil, errors.Join(fmt.Errorf("copy the text for the editor: %w", err), w.remove())
+		}
+		return w, nil
+	}
+	return nil, port.WithHint("copy the text for the editor: there is no directory in memory, and golem writes no clear text to a disk",
+		"set XDG_RUNTIME_DIR to a directory on a tmpfs or a RAM disk")
+}
+
+// startCleaner starts a process that deletes the private directory when its input ends, so also if golem is killed.
+func (w *workCopy) startCleaner() (err error) {
+	w.cleaner = exec.Command("sh", "-c", `trap '' HUP INT TERM; read -r line; rm -rf "$0"`, filepath.Dir(w.path))
+	w.cleaner.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	if w.keepAlive, err = w.cleaner.StdinPipe(); err != nil {
+		return err
+	}
+	return w.cleaner.Start()
+}
+
+func (w *workCopy) remove() error {
+	dir := filepath.Dir(w.path)
+	err := os.RemoveAll(dir)
+	w.keepAlive.Close()
+	if cleanErr := w.cleaner.Wait(); err != nil && cleanErr != nil {
+		return port.WrapWithHint(fmt.Errorf("delete the clear text: %w", err), "delete "+dir)
+	}
+	return nil
+}
+
+// read returns the text, which is empty if the editor has deleted the file.
+func (w *workCopy) read() ([]byte, error) {
+	text, err := os.ReadFile(w.path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("read the edited text: %w", err)
+	}
+	return text, nil
+}
+
+// edit runs the user's editor on the copy. If ctx is cancelled, it ends the editor.
+func (w *workCopy) edit(ctx context.Context, u *ui.UI) error {
+	editor := cmp.Or(strings.TrimSpace(os.Getenv("VISUAL")), strings.TrimSpace(os.Getenv("EDITOR")), defaultEditor())
+	args := append(append([]string{"-c", "exec " + editor + ` "$@"`, "sh"}, privacyFlags(editor)...), w.path)
+	cmd := exec.CommandContext(ctx, "sh", args...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = u.Stdin, u.Stdout, u.Stderr
+	cmd.Env = append(os.Environ(), "TMPDIR="+filepath.Dir(w.path))
+	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(syscall.SIGTERM) }, 2*time.Second
+	err := cmd.Run()
+	if ctx.Err() != nil || err == nil {
+		return ctx.Err()
+	}
+	return port.WrapWithHint(fmt.Errorf("run the editor %s: %w", editor, err), "set VISUAL or EDITOR to use another editor")
+}
+
+func defaultEditor() string {
+	if _, err := exec.LookPath("editor"); err == nil {
+		return "editor"
+	}
+	return "vi"
+}
+
+// privacyFlags returns the flags that keep Vim and Neovim from saving text in swap, backup, undo and history files.
+func privacyFlags(editor string) []string {
+	path, err := exec.LookPath(strings.Fields(editor)[0])
+	if err == nil {
+		path, err = filepath.EvalSymlinks(path) // editor and vi are often links
+	}
+	if name, _, _ := strings.Cut(filepath.Base(path), "."); err != nil || (name != "vim" && name != "nvim") {
+		return nil
+	}
+	return []string{"-n", "-i", "NONE", "-c", "set nobackup nowritebackup noundofile"}
+}

@@ -1,0 +1,84 @@
+package backup
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"golem/reconcilers/data/restic"
+	"golem/reconcilers/host"
+	"golem/state"
+)
+
+// settings are the inputs of the module restic.
+type settings struct {
+	repository string // its address
+	keyFile    string // golem's key for secrets, beside the journal
+	schedule   string
+	directory  string // the repository, if it is on this host
+	ignore     []string
+	exclude    []string
+	keep       []string      // restic's --keep options
+	stopLimit  time.Duration // 0 for none, as in the copies of golem 1.3
+}
+
+// journal returns the path of golem's journal.
+func (s settings) journal() string { return strings.TrimSuffix(s.keyFile, state.KeySuffix) }
+
+func readSettings(h *host.Host, d *dirs) (settings, *restic.Client, error) {
+	dir, err := readFolder(d.settings)
+	if err != nil {
+		return settings{}, nil, err
+	}
+	if !dir.has("settings") {
+		return settings{}, nil, failf("This host has no backup. Apply a scroll with the module restic and its password: golem explain backup")
+	}
+	client := &restic.Client{Host: h, Repository: dir.text("repository"), PasswordFile: dir.pathOf("password"), CacheDir: d.cache}
+	for name, words := range parseAssignments(dir.files["env"]) {
+		client.Env = append(client.Env, name+"="+strings.Join(words, ""))
+	}
+	if dir.has("ssh_key") {
+		client.KeyFile = dir.pathOf("ssh_key")
+	}
+	if dir.has("known_hosts") {
+		client.KnownHostsFile = dir.pathOf("known_hosts")
+	}
+	values := parseAssignments(dir.files["settings"])
+	one := func(name string) string { return strings.Join(values[name], "") }
+	client.Directory = one("directory")
+	stopLimit, err := time.ParseDuration(cmp.Or(one("stop_limit"), "0"))
+	if err != nil {
+		return settings{}, nil, failf("stop_limit in %s is no duration. Run golem apply.", dir.pathOf("settings"))
+	}
+	return settings{
+		stopLimit: stopLimit, repository: client.Repository, keyFile: one("key_file"), schedule: one("schedule"), directory: client.Directory,
+		ignore: values["ignore"], exclude: values["exclude"], keep: values["keep"],
+	}, client, nil
+}
+
+// parseAssignments reads the shell syntax that all copies of the module write: [export] NAME='word' and NAME=('word' …).
+func parseAssignments(text string) map[string][]string {
+	values := map[string][]string{}
+	for {
+		name, rest, found := strings.Cut(text, "=")
+		if !found {
+			return values
+		}
+		name = strings.TrimPrefix(strings.TrimLeft(name, ")\n"), "export ")
+		for text = strings.TrimPrefix(rest, "("); strings.HasPrefix(text, "'"); text = strings.TrimPrefix(text, " ") {
+			var word string
+			word, text = cutQuoted(text)
+			values[name] = append(values[name], word)
+		}
+	}
+}
+
+// cutQuoted splits off a word in single quotes, which may contain escaped quotes.
+func cutQuoted(text string) (word, rest string) {
+	word, rest, _ = strings.Cut(text[1:], "'")
+	if strings.HasPrefix(rest, `\''`) {
+		more, rest := cutQuoted(rest[2:])
+		return word + "'" + more, rest
+	}
+	return word, rest
+}

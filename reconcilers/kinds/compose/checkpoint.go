@@ -1,0 +1,157 @@
+package compose
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/data/checkpoint"
+	"golem/reconcilers/port"
+	"golem/reconcilers/system/images"
+)
+
+// This file decides when a change may migrate a project's data, and so needs a checkpoint.
+
+// mayMigrate reports whether the change gives a service another image, or replaces a service by one of another name.
+func (c *change) mayMigrate() bool {
+	isNew := func(name string) bool { return c.creates(name) && c.Actions[name].Replaced.ID == "" }
+	renamesService := len(c.services(verbRemove)) > 0 && slices.ContainsFunc(c.services(), isNew)
+	replacesPruned := slices.ContainsFunc(c.services(), func(name string) bool { return c.Actions[name].replacesPrunedImage() })
+	return len(c.newImages()) > 0 || renamesService || replacesPruned
+}
+
+// replacesPrunedImage reports whether the service has run before, and both its containers and their image are gone.
+func (a *action) replacesPrunedImage() bool { return a.Replaced.ID == "" && len(a.earlier) > 0 }
+
+// planCheckpoint restarts each running service that the change would otherwise spare, since all stop for the copy.
+// Without a checkpoint, it warns of a database.
+func (t *turn) planCheckpoint() {
+	switch {
+	case !t.mayMigrate():
+		t.HasCheckpoint = t.startsOnData()
+	case t.w.RollsBack:
+		old := t.OnlyLayer()
+		t.HasCheckpoint = old != nil && len(argumentsOf(old.Glyph.Attrs).checkpoint) > 0
+	case !checkpoint.IsWanted(t.w, t.glyph):
+		t.warnOfDatabase()
+	default:
+		t.HasCheckpoint = true
+		t.restartOthers("it stops for the checkpoint")
+	}
+}
+
+// startsOnData reports whether a project without containers starts on data that its checkpoint names, as after a destroy.
+// golem then cannot know which version has written that data.
+func (t *turn) startsOnData() bool {
+	startsAfresh := len(t.From.containers()) == 0 && len(t.left.containers()) == 0 && slices.ContainsFunc(t.services(), t.creates)
+	if !startsAfresh || !checkpoint.IsWanted(t.w, t.glyph) {
+		return false
+	}
+	if t.approved != nil && t.approved.Deferred == nil {
+		return t.approved.HasCheckpoint
+	}
+	set, err := t.dataSet(t.ctx)
+	return err == nil && checkpoint.HasData(t.ctx, t.w, set) // DataOf reports the error
+}
+
+// restartOthers restarts each running service that has no action yet.
+func (c *change) restartOthers(reason string) {
+	for _, name := range c.To.names() {
+		if c.Actions[name] == nil && c.From.Services[name].has(statusUp) {
+			c.act(name, verbRestart, reason)
+		}
+	}
+}
+
+// ShowRestarts adds the project's other running services to a planned change, for a rollback that stops them all.
+func ShowRestarts(planned *port.Turn, reason string) {
+	t := planned.Work.(*turn)
+	t.restartOthers(reason)
+	for i := range t.Changes {
+		t.Changes[i].Reason, t.Changes[i].Services = t.reason(), t.serviceChanges()
+	}
+}
+
+// takeCheckpoint leaves the containers stopped: each has an action that starts it.
+func (t *turn) takeCheckpoint(ctx context.Context) error {
+	if !t.HasCheckpoint || t.w.Checkpoint == nil {
+		return nil
+	}
+	set, err := t.dataSet(ctx)
+	if err != nil {
+		return err
+	}
+	return t.w.Checkpoint(ctx, set)
+}
+
+// DataOf implements port.Checkpointer.
+func (Reconciler) DataOf(ctx context.Context, _ *port.World, planned *port.Turn) (port.DataSet, bool, error) {
+	t := planned.Work.(*turn)
+	if t.Deferred != nil {
+		return port.DataSet{Key: t.glyph.Key, IsTakenInStep: true}, len(t.From.Services) > 0, nil
+	}
+	set, err := t.dataSet(ctx)
+	return set, t.HasCheckpoint, err
+}
+
+// plannedModel returns the project's configuration after the change, or nil if the journal is too old to have it.
+func (t *turn) plannedModel() (*model, error) {
+	if t.model != nil || t.To.Resolved.Blob == "" {
+		return t.model, nil
+	}
+	text, err := t.To.Resolved.read(t.w)
+	if err != nil {
+		return nil, err
+	}
+	return parseModel(t.name, text, allProfiles)
+}
+
+// dataSet returns the data that the argument checkpoint names.
+func (t *turn) dataSet(ctx context.Context) (port.DataSet, error) {
+	set := port.DataSet{Key: t.glyph.Key, Services: []string{checkpoint.ProjectPrefix + t.name}, IsTakenInStep: true}
+	m, err := t.plannedModel()
+	if err != nil || m == nil {
+		return set, err
+	}
+	return t.dataFinder(m).complete(ctx, set)
+}
+
+func (t *turn) dataFinder(m *model) dataFinder {
+	return dataFinder{client: t.client, change: &t.change, model: m, list: t.args.checkpoint, dirs: []string{t.args.dir, t.dir}}
+}
+
+// warnOfDatabase says that a database has no way back.
+func (t *turn) warnOfDatabase() {
+	if t.model == nil {
+		return
+	}
+	entries := t.dataFinder(t.model).databaseEntries()
+	if len(entries) == 0 {
+		return
+	}
+	advice := "add checkpoint = [" + strings.Join(entries, ", ") + "]"
+	if len(t.args.checkpoint) > 0 {
+		advice = "--no-checkpoint makes no copy"
+	}
+	t.chooser.irreversible = append(t.chooser.irreversible, "its data has no way back if the new image migrates it; "+advice)
+}
+
+// CheckEarlierImages fails if a rollback cannot give a service the image that it had.
+func CheckEarlierImages(planned *port.Turn) error {
+	t := planned.Work.(*turn)
+	past, err := t.chooser.undoneActions()
+	for _, name := range t.services() {
+		if id := past.services[name].image.ID; id != "" && t.creates(name) && t.Actions[name].ImageID != id {
+			return port.WithHint(fmt.Sprintf("the earlier image of %s, %s, is gone from this host, and came from no registry", name, images.ShortID(id)),
+				"bring it with docker load, and roll back again")
+		}
+	}
+	return err
+}
+
+// FetchImages pulls the images that a planned change lacks.
+func FetchImages(ctx context.Context, w *port.World, planned *port.Turn) error {
+	t := planned.Work.(*turn)
+	return (&operator{client: client{w, t.name}, change: &t.change}).fetchImages(ctx)
+}

@@ -1,0 +1,202 @@
+package compose
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"golem/internal/pattern"
+	"golem/reconcilers/data/checkpoint"
+	"golem/reconcilers/host"
+	"golem/reconcilers/host/pathclass"
+	"golem/reconcilers/port"
+	"golem/reconcilers/undo/changeset"
+)
+
+// A dataFinder translates between the entries of the argument checkpoint and a project's volumes and mounts.
+type dataFinder struct {
+	client
+	*change
+	model *model
+	list  checkpoint.List
+	dirs  []string // the project's directory, as declared and as a real path
+}
+
+// complete adds the paths of the data to a set. It leaves out the volumes that do not exist yet.
+func (d dataFinder) complete(ctx context.Context, set port.DataSet) (port.DataSet, error) {
+	for _, s := range slices.Concat(slices.Collect(maps.Values(d.From.Services)), slices.Collect(maps.Values(d.To.Services))) {
+		set.Mounts = append(set.Mounts, s.Reads...)
+	}
+	for _, e := range d.list {
+		at, err := d.locateData(ctx, e, &set)
+		if err != nil {
+			return set, err
+		}
+		if at != "" {
+			e.Add(&set, at)
+		}
+	}
+	set.Outside = d.dataOutside()
+	for _, v := range d.anonymousVolumes() {
+		if err := d.addAnonymous(ctx, v, &set); err != nil {
+			return set, err
+		}
+	}
+	for _, f := range d.Files {
+		if f.Before.Type != host.Dir && f.After.Type != host.Dir {
+			set.Declared = append(set.Declared, string(f.Path))
+		}
+	}
+	set.Mounts = slices.Compact(slices.Sorted(slices.Values(set.Mounts)))
+	return set, nil
+}
+
+// locateData returns the path of an entry, or "" for a volume that does not exist yet. It adds a volume to the set's mounts.
+func (d dataFinder) locateData(ctx context.Context, e checkpoint.Entry, set *port.DataSet) (string, error) {
+	if e.Volume == "" {
+		at := realPath(d.w, e.Path)
+		isMounted := slices.ContainsFunc(set.Mounts, func(dir string) bool { return changeset.Within(at, dir) || host.Beneath(dir, at) })
+		if n, err := d.w.Look(at); err == nil && n.Type == host.Absent && !isMounted {
+			return "", checkpoint.UnknownDataError(fmt.Errorf("%s does not exist, and no service mounts it", e.Text))
+		}
+		return e.Path, nil
+	}
+	if _, isDefined := d.model.Volumes[e.Volume]; !isDefined {
+		known := "it has no volumes"
+		if len(d.model.Volumes) > 0 {
+			known = "it has " + port.NounNames("volume", slices.Sorted(maps.Keys(d.model.Volumes)))
+		}
+		return "", checkpoint.UnknownDataError(fmt.Errorf("the project has no volume %s: %s. For a directory, write ./%s", e.Volume, known, e.Text))
+	}
+	dir, err := d.volumeDir(ctx, d.model.dockerName(d.model.Volumes, e.Volume))
+	if err != nil || dir == "" {
+		return "", err
+	}
+	set.Mounts = append(set.Mounts, realPath(d.w, dir))
+	return path.Join(dir, e.Path), nil
+}
+
+// volumeDir returns the directory that has a volume's files, or "" if there is no such volume.
+func (c client) volumeDir(ctx context.Context, name string) (string, error) {
+	var found []struct {
+		Driver, Mountpoint string
+		Options            map[string]string
+	}
+	out, err := c.query(ctx, "volume", "inspect", name)
+	if failed, ok := errors.AsType[*host.CommandError](err); ok && strings.Contains(strings.ToLower(failed.Message), "no such volume") {
+		return "", nil
+	}
+	if err == nil {
+		err = json.Unmarshal([]byte(out), &found)
+	}
+	if err != nil || len(found) == 0 {
+		return "", host.Wrap(err, "inspect the volume", name)
+	}
+	switch v := found[0]; {
+	case v.Driver == "local" && len(v.Options) == 0:
+		return v.Mountpoint, nil
+	case v.Driver == "local" && slices.Contains(strings.Split(v.Options["o"], ","), "bind"):
+		return v.Options["device"], nil
+	}
+	return "", checkpoint.UnknownDataError(fmt.Errorf("the volume %s is %w, so golem cannot copy it: leave it out", name, errForeignVolume))
+}
+
+var errForeignVolume = errors.New("no directory of this host")
+
+// localVolumeDir is volumeDir, but also returns "" for a volume on another machine.
+func (c client) localVolumeDir(ctx context.Context, name string) (string, error) {
+	dir, err := c.volumeDir(ctx, name)
+	if errors.Is(err, errForeignVolume) {
+		return "", nil
+	}
+	return dir, err
+}
+
+// dataOutside names the writable volumes and directories that the checkpoint does not have whole: those of the new
+// definition, and those that docker reports. It leaves the anonymous volumes to addAnonymous.
+func (d dataFinder) dataOutside() (names []string) {
+	var mounts []mount
+	for name := range d.model.Services {
+		mounts = append(mounts, d.model.mountsOf(name)...)
+	}
+	for _, k := range d.From.containers() {
+		mounts = append(mounts, k.Mounts...)
+	}
+	for _, one := range mounts {
+		isSystems := !one.IsVolume && (host.Protected[one.Source] || host.IsKernels(one.Source) || pathclass.IsPassing(one.Source))
+		holdsData := one.IsWritable && !isSystems && !one.isAnonymous()
+		if text, isCovered := d.describeMount(one); holdsData && !isCovered {
+			names = append(names, text)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(names)))
+}
+
+// describeMount names a mount for the plan, and reports whether the checkpoint has it, or names it as an exclusion.
+func (d dataFinder) describeMount(one mount) (text string, isCovered bool) {
+	written := d.asEntry(one)
+	text, hasPart := written, false
+	if one.IsVolume {
+		text = "volume " + written
+	}
+	for _, e := range d.list {
+		switch {
+		case one.IsVolume && e.Volume == written:
+			isCovered, hasPart = isCovered || e.Path == "/", true
+		case !one.IsVolume && e.Volume == "":
+			isCovered, hasPart = isCovered || changeset.Within(one.Source, e.Path, realPath(d.w, e.Path)), hasPart || host.Beneath(e.Path, one.Source)
+		}
+	}
+	if hasPart {
+		text = "the rest of " + text
+	}
+	return text, isCovered
+}
+
+// asEntry spells a mount as in the argument `checkpoint`.
+func (d dataFinder) asEntry(one mount) string {
+	for key := range d.model.Volumes {
+		if one.IsVolume && d.model.dockerName(d.model.Volumes, key) == one.Source {
+			return key
+		}
+	}
+	for _, dir := range d.dirs {
+		if host.Beneath(one.Source, dir) {
+			return "." + strings.TrimPrefix(one.Source, dir)
+		}
+	}
+	return one.Source
+}
+
+var (
+	databaseTarget = pattern.Of(`^/(var/lib/(postgresql|mysql|mariadb|clickhouse|influxdb2?)|data/db|bitnami/(postgresql|mariadb|mysql|mongodb))(/|$)`)
+	databaseFile   = pattern.Of(`^(PG_VERSION|ibdata1|WiredTiger)$|\.(db|sqlite3?)$`)
+)
+
+// databaseEntries returns a quoted entry for each mount with a database. It knows a database by its place in a container, or
+// by the names of its files.
+func (d dataFinder) databaseEntries() (entries []string) {
+	for _, c := range d.From.containers() {
+		for _, one := range c.Mounts {
+			canBeNamed := one.IsWritable && !one.isAnonymous()
+			if canBeNamed && (databaseTarget().MatchString(one.Target) || d.hasDatabaseFile(c, one)) {
+				entries = append(entries, fmt.Sprintf("%q", d.asEntry(one)))
+			}
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(entries)))
+}
+
+func (d dataFinder) hasDatabaseFile(c container, one mount) bool {
+	dir := c.dirOf(one)
+	if dir == "" {
+		return false
+	}
+	names, _ := d.w.Host.ReadDir(realPath(d.w, dir)) // a file or an unreadable directory has no names
+	return slices.ContainsFunc(append(names, path.Base(dir)), databaseFile().MatchString)
+}

@@ -1,0 +1,197 @@
+package compose
+
+import (
+	"cmp"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"golem/internal/pattern"
+	"golem/reconcilers/data/pending"
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/reconcilers/undo/changeset"
+	"golem/scrolls"
+)
+
+const stopArgument = "stop_for_backup"
+
+// HasChosenStop reports whether a project's arguments say true or false for stop_for_backup.
+func HasChosenStop(a scrolls.Attrs) bool {
+	_, isSet := a[stopArgument].(bool)
+	return isSet
+}
+
+// databaseImage matches the usual images of the servers in pending.DatabaseFiles, each of which has a VOLUME for its data.
+var databaseImage = pattern.Of(`(^|/)(postgres|postgresql|postgis|pgvector|timescaledb|mariadb|mysql|mongo|mongodb)([:@]|$)`)
+
+// warnOfBackup warns of a database whose files a backup would copy while it runs, until the scroll has chosen.
+func (t *turn) warnOfBackup() {
+	if HasChosenStop(t.glyph.Attrs) || !pending.IsSetUp(t.w) {
+		return
+	}
+	subject := "The project has"
+	if services := t.plannedDatabases(); len(services) == 1 {
+		subject = "The service " + services[0] + " has"
+	} else if len(services) == 0 && !pending.HasSavedDatabase(t.w.Host, t.name) {
+		return
+	}
+	t.Warnings = append(t.Warnings, port.Warning{Key: t.glyph.Key, Argument: stopArgument, Standing: true, Message: subject +
+		" a database, whose files the backup copies while it runs. Such a copy may be unusable. " +
+		"Write stop_for_backup = true for a short stop during each backup, or false to accept that risk."})
+}
+
+// plannedDatabases lists the services that keep a database in the project's backup after the change.
+func (t *turn) plannedDatabases() []string {
+	names := slices.DeleteFunc(t.servicesWithDatabases(t.From, t.dir), func(name string) bool {
+		return slices.Contains(t.services(verbRemove), name)
+	})
+	if t.Deferred != nil {
+		for name, s := range t.outline(t.To.invocation).Services {
+			if !t.From.Services[name].exists() && databaseImage().MatchString(s.Image) {
+				names = append(names, name)
+			}
+		}
+	}
+	for name, s := range t.To.Services {
+		if t.model == nil || t.From.Services[name].exists() {
+			continue
+		}
+		mounts := slices.DeleteFunc(t.model.mountsOf(name), func(m mount) bool { return !databaseTarget().MatchString(m.Target) })
+		getsAnonymousVolume := len(mounts) == 0 && databaseImage().MatchString(s.Image)
+		if getsAnonymousVolume || slices.ContainsFunc(mounts, func(m mount) bool { return t.isInBackup(m, t.dir) }) {
+			names = append(names, name)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(names)))
+}
+
+// isInBackup reports whether a container can write to a mount, and the backup of the project in a directory has that mount.
+func (c client) isInBackup(m mount, dir string) bool {
+	return m.IsWritable && (m.IsVolume || changeset.Within(realPath(c.w, m.Source), dir))
+}
+
+// servicesWithDatabases lists the services of a running project whose containers keep a database server's files in the
+// project's backup. SQLite does not count, since a backup makes a consistent copy of its files.
+func (c client) servicesWithDatabases(running project, dir string) []string {
+	return slices.DeleteFunc(running.names(), func(name string) bool {
+		k := running.Services[name].first()
+		return !slices.ContainsFunc(k.Mounts, func(m mount) bool {
+			return c.isInBackup(m, dir) && (databaseTarget().MatchString(m.Target) || len(c.findFiles(k.dirOf(m), pending.DatabaseFiles...)) > 0)
+		})
+	})
+}
+
+// dirOf returns the host's path of one of a container's mounts, or "" for a container from the journal.
+func (c container) dirOf(one mount) string {
+	if c.details != nil {
+		for _, m := range c.details.Mounts {
+			if m.Destination == one.Target {
+				return m.Source
+			}
+		}
+	}
+	return ""
+}
+
+// findFiles returns the outermost files with some names, at most two directories below a mount's top. It passes over the
+// subdirectories of a large directory, like one of uploads.
+func (c client) findFiles(top string, wanted ...string) (found []string) {
+	const depth, maxEntries = 3, 16
+	if top == "" {
+		return nil
+	}
+	dirs := []string{realPath(c.w, top)}
+	for range depth {
+		var below []string
+		for _, dir := range dirs {
+			names, _ := c.w.Host.ReadDir(dir) // a file or an unreadable directory has no names
+			if at := slices.IndexFunc(names, func(name string) bool { return slices.Contains(wanted, name) }); at >= 0 {
+				found = append(found, path.Join(dir, names[at]))
+			} else if len(names) <= maxEntries {
+				for _, name := range names {
+					below = append(below, path.Join(dir, name))
+				}
+			}
+		}
+		dirs = below
+	}
+	return found
+}
+
+var (
+	// postgresTag's groups have the major version in a name like postgres:16.4-alpine, or like pgvector/pgvector:0.8.0-pg16.
+	postgresTag = pattern.Of(`(?:^|/)(?:(?:postgres|postgresql|postgis):(9\.[0-9]|[1-9][0-9])|(?:pgvector|pgvecto-rs|timescaledb[a-z-]*):(?:[^@]*-)?pg([1-9][0-9]))(?:[-.@]|$)`)
+	// postgresMajor matches the variable that the official images set.
+	postgresMajor = pattern.Of(`"PG_MAJOR=([0-9.]+)"`)
+)
+
+// majorInName returns the major version of PostgreSQL that an image's name tells, or "".
+func majorInName(image string) string {
+	if found := postgresTag().FindStringSubmatch(image); found != nil {
+		return cmp.Or(found[1], found[2])
+	}
+	return ""
+}
+
+// warnOfMajorVersions warns of each service whose new image has another major version of PostgreSQL than its data.
+func (t *turn) warnOfMajorVersions(m *model) error {
+	for _, name := range t.services() {
+		image, id := t.To.Services[name].Image, t.Actions[name].ImageID
+		major := majorInName(image)
+		if !t.creates(name) || (major == "" && !databaseImage().MatchString(image)) {
+			continue
+		}
+		if major == "" && id != "" { // a tag like latest
+			env, err := t.query(t.ctx, "image", "inspect", "--format={{json .Config.Env}}", id)
+			if err != nil && t.Actions[name].Pull == "" {
+				return host.Wrap(err, "inspect the image of", name)
+			}
+			if found := postgresMajor().FindStringSubmatch(env); found != nil {
+				major = found[1]
+			}
+		}
+		if major == "" {
+			continue
+		}
+		versions, err := t.dataVersions(m, name)
+		if err != nil {
+			return err
+		}
+		if len(versions) > 0 && !slices.Contains(versions, major) {
+			t.warn(t.sourceAttr(), "The service %s gets PostgreSQL %s, which cannot read its data of version %s. "+
+				`Keep the version, or move the data to a new volume: see "Upgrade PostgreSQL" on the manual's page "Run containers".`,
+				name, major, port.AndList(versions))
+		}
+	}
+	return nil
+}
+
+// dataVersions returns the major versions of the PostgreSQL clusters that a service's new containers mount.
+func (t *turn) dataVersions(m *model, name string) ([]string, error) {
+	mounts := m.mountsOf(name)
+	for _, v := range t.anonymousVolumes() {
+		if v.service == name && !t.isCovered(name, v.mount) {
+			mounts = append(mounts, v.mount)
+		}
+	}
+	versions := map[string]bool{}
+	for _, one := range slices.DeleteFunc(mounts, func(one mount) bool { return !one.IsWritable }) {
+		dir := one.Source
+		if one.IsVolume {
+			var err error
+			if dir, err = t.localVolumeDir(t.ctx, one.Source); err != nil {
+				return nil, err
+			}
+		}
+		for _, file := range t.findFiles(dir, "PG_VERSION") {
+			if version := strings.TrimSpace(port.ReadOrEmpty(t.w.Host, file)); versionForm().MatchString(version) {
+				versions[version] = true
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(versions)), nil
+}
+
+var versionForm = pattern.Of(`^[0-9.]{1,4}$`)

@@ -1,0 +1,155 @@
+package compose
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/data/checkpoint"
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/reconcilers/port/triggers"
+	"golem/scrolls"
+)
+
+// Glyphs are applied in the scroll's order. A file declared after a project thus changes when the project is already
+// applied, and needs a trigger to restart the services that read it.
+
+// triggersOf watches restart_on, and all files in the project's directory.
+func triggersOf(g *scrolls.Glyph) []port.Trigger {
+	args := argumentsOf(g.Attrs)
+	on := args.restartOn
+	for _, kind := range triggers.KindsWritingContent() {
+		on = append(on, string(scrolls.MakeKey(kind, args.dir))+"/**")
+	}
+	return []port.Trigger{{Action: string(verbRestart), On: on}}
+}
+
+// A forecast holds the planned restarts for glyphs that change after the project. It is cached between plan and apply.
+type forecast struct {
+	result       project // the project after its own change, before any triggered restart
+	earlierTurns int     // how many of the run's changes were already checked for restarts
+	firings      []causes
+}
+
+func forecastOf(w *port.World, name string) *forecast {
+	return host.Remember(&w.Host.Cache, "project forecast:"+name, func() *forecast { return &forecast{} })
+}
+
+func (t *turn) rememberForTriggers() {
+	if t.w.Applying {
+		return
+	}
+	result := t.To.withContainers(t.From)
+	for name, s := range result.Services {
+		if t.Actions[name] != nil || !s.exists() {
+			s.Containers = []container{{Status: statusUp}}
+			result.Services[name] = s
+		}
+	}
+	*forecastOf(t.w, t.name) = forecast{result: result, earlierTurns: t.earlierTurns}
+}
+
+// warnOfLateFiles warns if a service reads a file that is declared later in the scroll and triggers no restart. A change
+// to that file would need a second apply.
+func (t *turn) warnOfLateFiles() {
+	for _, g := range t.w.Glyphs[len(t.w.Above(t.glyph)):] {
+		isRead := triggers.WritesContent(g.Kind) && t.To.reads(triggers.PathOf(g.Key))
+		if !isRead || triggers.Of(triggersOf(t.glyph)[0], t.glyph).Covers(g.Key) {
+			continue
+		}
+		t.warn("", "A service reads %s, which is declared below the project, so a change of it takes a second apply. Declare it above.", g.Key)
+	}
+}
+
+// Foretell implements port.Firer.
+func (Reconciler) Foretell(w *port.World, g *scrolls.Glyph, name, _ string) (*port.UnitEffect, error) {
+	f := forecastOf(w, name)
+	t, err := newTurn(context.Background(), w, port.Request{Resource: name, Set: []*scrolls.Glyph{g}})
+	if err != nil {
+		return nil, err
+	}
+	t.From, t.To = f.result, f.result
+	t.inputs.causes = causesIn(w.Earlier[min(f.earlierTurns, len(w.Earlier)):], t.args)
+	if t.inputs.causes.isEmpty() && len(t.args.restartOn) > 0 && !slices.ContainsFunc(w.Earlier, writesInput) {
+		t.inputs.causes.restartKeys["a key in restart_on"] = "" // an earlier run, or a triggered command, has set the trigger off
+	}
+	f.earlierTurns, f.firings = len(w.Earlier), append(f.firings, t.inputs.causes)
+	if err := t.comparison().compareInputs(); err != nil || len(t.Actions) == 0 {
+		return nil, err
+	}
+	t.addFollowers()
+	var parts []string
+	for _, v := range byStrength {
+		if names := t.services(v); len(names) > 0 {
+			parts = append(parts, string(v)+"s "+port.AndList(names))
+		}
+	}
+	if names := slices.Sorted(maps.Keys(t.possibleRestarts())); len(names) > 0 {
+		parts = append(parts, "also restarts "+port.AndList(names)+" if an address changes")
+	}
+	builds := slices.ContainsFunc(t.services(), func(name string) bool { return t.Actions[name].Build })
+	if builds && checkpoint.IsWanted(w, g) {
+		parts = append(parts, "first stops all services for a checkpoint")
+	}
+	return &port.UnitEffect{Do: string(verbRestart), Reason: strings.Join(parts, "; ")}, nil
+}
+
+// Fire implements port.Firer. It does nothing: TriggerTurn plans the restart as a journaled change, which has its own
+// undo.
+func (Reconciler) Fire(context.Context, *port.World, *scrolls.Glyph, string, string) (bool, error) {
+	return false, nil
+}
+
+// FiresAsStep implements port.TriggerStepper.
+func (Reconciler) FiresAsStep(*scrolls.Glyph) bool { return true }
+
+// TriggerTurn implements port.TriggerStepper.
+func (Reconciler) TriggerTurn(ctx context.Context, w *port.World, _ *scrolls.Glyph, name string) (*port.Turn, error) {
+	record, f := w.Record(Sort, name), forecastOf(w, name)
+	if record == nil || len(f.firings) == 0 {
+		return nil, nil
+	}
+	w.Forget()
+	t, err := newTurn(ctx, w, port.Request{Sort: Sort, Resource: name, Record: record})
+	if err != nil {
+		return nil, err
+	}
+	t.inputs.causes, f.firings = f.firings[0], f.firings[1:]
+	t.inputs.causes.paths = t.inputs.causes.repairs
+	if err := t.planTrigger(); err != nil || len(t.Actions) == 0 {
+		return nil, err
+	}
+	t.Begin()
+	t.Acts, t.RunsPrograms, t.Step.After = true, true, t.NewRecord(nil, t.To.withContainers(t.From), record.Layers...)
+	t.writeTo(t.Step)
+	return t.Turn, nil
+}
+
+// planTrigger plans to restart or rebuild the services that read a changed file. Files that only compose reads, like an
+// env_file, keep their old hash in the journal, so that the next plan still sees them as changed.
+func (t *turn) planTrigger() error {
+	if err := t.observeRunning(); err != nil {
+		return err
+	}
+	versions, err := t.inputs.versionsOf(t.left)
+	if err != nil {
+		return err
+	}
+	maps.DeleteFunc(versions, func(p, _ string) bool { return !t.left.reads(p) })
+	for p, version := range t.left.Inputs {
+		if !t.left.reads(p) {
+			versions[p] = version
+		}
+	}
+	t.To = t.left.withContainers(project{})
+	t.To.Inputs = versions
+	if err := t.comparison().compareInputs(); err != nil {
+		return err
+	}
+	t.addFollowers()
+	err = t.chooser.planImages()
+	t.planCheckpoint()
+	return err
+}

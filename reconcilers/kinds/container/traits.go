@@ -1,0 +1,20 @@
+package container
+
+import "golem/reconcilers/port"
+
+var _ = port.DeclareTraits(port.Traits{
+	Kind:   &Kind,
+	Boot:   port.BootRule{Tree: port.Refuses, NotBooted: port.Waits},
+	Claims: port.Claims{None: "the files belong to the programs that golem runs"},
+	Path:   port.PathTraits{Change: port.NoPath},
+	InTest: port.RunsContainers,
+	Images: imageReader{},
+})
+
+var _ = port.DeclareTraits(port.Traits{
+	Kind:   &NetworkKind,
+	Boot:   port.BootRule{Tree: port.Refuses, NotBooted: port.Waits},
+	Claims: port.Claims{None: "the files belong to the programs that golem runs"},
+	Path:   port.PathTraits{Change: port.NoPath},
+	InTest: port.NeedsEngine,
+})

@@ -1,0 +1,217 @@
+package formats
+
+import "slices"
+
+// A dialect identifies one program's variant of a format, as an index into dialects. The numbers are stored in
+// journals, and must not change.
+type dialect int
+
+const (
+	plainINI dialect = iota
+	systemdINI
+	desktopINI
+	gitINI
+	phpINI
+	tomlText // TOML, which shares the line-based editor with the INI dialects
+	mysqlINI
+	sambaINI
+	opensslINI
+	sysctlINI
+	wireguardINI
+	shellEnv
+	composeEnv
+	sshClient
+	sshServer
+	pythonINI
+	fail2banINI
+	supervisorINI
+	redisConf
+	postgresINI
+	postfixINI
+)
+
+// A Grammar describes how one program parses its configuration files, according to its documentation and observed behaviour.
+type Grammar struct {
+	Name   string // the value of the dialect argument in a scroll
+	Format string
+	// Files are the path patterns of the program's files. The first dialect that matches a path wins.
+	Files []string
+	// Doc names the program's documentation of the syntax.
+	Doc string
+
+	comments string // the characters that start a comment line
+	behind   string // the characters that start a trailing comment
+	spaced   bool   // a trailing comment must follow white space
+	some     bool   // the programs that read such files disagree on whether trailing comments exist
+	// quotes lists the quote characters. literal lists those within which a backslash is no escape.
+	// If the field "whole" is true, quotes only count when they enclose the entire value.
+	quotes, literal string
+	whole           bool
+	// outside and inside are the escape rules outside and inside quotes.
+	outside, inside escapes
+	joins           bool // a trailing backslash continues the line
+	deeper          bool // lines that are indented deeper than a key belong to its value, as Python's configparser has it
+	squeezes        bool // several blanks are read as one
+	anyCase         bool // sections and keys are case-insensitive
+	noSections      bool
+	bare            bool // a key may have no value
+	// expands lists the characters that the program interprets outside quotes, like "$".
+	// shy lists the characters for which golem quotes a value merely as a precaution.
+	expands, shy string
+	// asIs is true if a declared text that is already in double quotes is written unchanged.
+	asIs bool
+	// spells lists the ways to write a value, one character each: 't' for plain text, 'e' for backslash escapes, or a
+	// quote character. golem uses the first way that decodes to the same value.
+	spells string
+	// yes lists the accepted pairs of words for true and false. golem writes the first pair. The default is "true false".
+	yes    string
+	sign   string // the default separator between key and value
+	indent string // the default indentation of a new line
+}
+
+// escapes describes backslash sequences. The field "pairs" has two bytes per sequence: the character after the backslash,
+// and its meaning, as in "n\nt\t". The field "other" is the rule for all unlisted characters.
+type escapes struct {
+	pairs string
+	other escapeRule
+}
+
+type escapeRule int
+
+const (
+	noEscapes   escapeRule = iota // a backslash has no special meaning
+	keepOthers                    // the backslash is kept
+	dropOthers                    // the backslash is dropped, and the character is literal
+	refuseOther                   // the program rejects the sequence
+)
+
+// dialects holds the grammars, indexed by dialect.
+var dialects = [...]Grammar{
+	plainINI: {
+		Name: "plain", Format: "ini", Doc: "what most readers of INI agree on",
+		comments: "#;", behind: "#;", spaced: true, quotes: `"`, whole: true, inside: escapes{other: refuseOther}, asIs: true, bare: true,
+		spells: "t", sign: " = ",
+	},
+	systemdINI: {
+		Name: "systemd", Format: "ini", Doc: "systemd.syntax(7)",
+		Files: []string{
+			"*.service", "*.socket", "*.timer", "*.mount", "*.automount", "*.swap", "*.path", "*.target", "*.slice", "*.scope", "*.device",
+			"*.network", "*.netdev", "*.link", "*.nspawn", "*.container", "*.volume", "*.kube", "*.pod", "*.dnssd", "*.image", "*.build",
+			"/etc/systemd/**", "**/systemd/**/*.d/*.conf", "/usr/lib/systemd/**", "/run/systemd/**",
+		},
+		comments: "#;", joins: true, spells: "t", yes: "true false yes no on off 1 0 t f y n", sign: "=",
+	},
+	desktopINI: {
+		Name: "desktop", Format: "ini", Doc: "the Desktop Entry Specification, GLib's GKeyFile",
+		Files:    []string{"*.desktop", "*.directory", "*.theme", "/etc/NetworkManager/**", "*.nmconnection", "*.keyfile"},
+		comments: "#", outside: escapes{"s n\nt\tr\r\\\\", keepOthers}, spells: "te", sign: "=",
+	},
+	gitINI: {
+		Name: "git", Format: "ini", Doc: "git-config(1)",
+		Files:    []string{"gitconfig", ".gitconfig", "*.gitconfig", "**/.git/config", "**/git/config", "**/.git/config.worktree", ".gitmodules"},
+		comments: "#;", behind: "#;", quotes: `"`, outside: escapes{"n\nt\tb\b\\\\\"\"", refuseOther}, inside: escapes{"n\nt\tb\b\\\\\"\"", refuseOther},
+		joins: true, bare: true, spells: `te"`, yes: "true false yes no on off 1 0", sign: " = ", indent: "\t",
+	},
+	phpINI: {
+		Name: "php", Format: "ini", Doc: "parse_ini_file() and the top of php.ini",
+		Files: []string{
+			"php.ini", "php-*.ini", "php.ini-*", ".user.ini", "/etc/php/**", "/etc/php.d/**", "/usr/local/etc/php/**",
+			"/etc/php-fpm.d/**", "php-fpm.conf",
+		},
+		comments: "#;", behind: ";", quotes: `"'`, literal: `'`, whole: true, inside: escapes{"\\\\\"\"''$$", keepOthers}, asIs: true,
+		expands: "=&|^~!()\"'", shy: " \t#{}",
+		spells: `t"'`, sign: " = ",
+	},
+	tomlText: {},
+	mysqlINI: {
+		Name: "mysql", Format: "ini", Doc: "option files of MySQL and MariaDB",
+		Files:    []string{"my.cnf", ".my.cnf", "my.ini", "/etc/mysql/**", "/etc/my.cnf.d/**", "mysqld.cnf", "mysql.cnf"},
+		comments: "#;", behind: "#", quotes: `"'`, whole: true,
+		outside: escapes{"n\nt\tr\rb\bs \\\\\"\"''", keepOthers}, inside: escapes{"n\nt\tr\rb\bs \\\\\"\"''", keepOthers},
+		asIs: true, bare: true, spells: `t"e'`, yes: "true false on off 1 0", sign: " = ",
+	},
+	sambaINI: {
+		Name: "samba", Format: "ini", Doc: "smb.conf(5)",
+		Files:    []string{"smb.conf", "/etc/samba/**"},
+		comments: "#;", joins: true, squeezes: true, anyCase: true, spells: "t", yes: "yes no true false 1 0", sign: " = ",
+	},
+	opensslINI: {
+		Name: "openssl", Format: "ini", Doc: "config(5ssl)",
+		Files:    []string{"openssl*.cnf", "*-openssl.cnf", "/etc/ssl/**", "/etc/pki/**", "/usr/lib/ssl/**", "/etc/openvpn/**/*.cnf", "x509-types/*"},
+		comments: "#", behind: "#", quotes: "\"'`", outside: escapes{"n\nt\tr\rb\b", dropOthers}, inside: escapes{"", dropOthers},
+		joins: true, expands: "$", asIs: true, spells: `t"e`, sign: " = ",
+	},
+	sysctlINI: {
+		Name: "sysctl", Format: "ini", Doc: "sysctl.d(5)",
+		Files:    []string{"/etc/sysctl.conf", "/etc/sysctl.d/*.conf", "/usr/lib/sysctl.d/*.conf", "/run/sysctl.d/*.conf"},
+		comments: "#;", noSections: true, spells: "t", yes: "1 0", sign: " = ",
+	},
+	wireguardINI: {
+		Name: "wireguard", Format: "ini", Doc: "wg(8) and wg-quick(8)",
+		Files:    []string{"/etc/wireguard/*.conf"},
+		comments: "#", behind: "#", anyCase: true, spells: "t", sign: " = ",
+	},
+	pythonINI: {
+		Name: "python", Format: "ini", Doc: "Python's configparser",
+		Files:    []string{"setup.cfg", "tox.ini", "pytest.ini", "mypy.ini", ".flake8", ".coveragerc", ".pylintrc", "pip.conf", ".pypirc", "ansible.cfg"},
+		comments: "#;", behind: "#;", spaced: true, some: true, deeper: true, spells: "t", yes: configparserTruths, sign: " = ",
+	},
+	fail2banINI: {
+		Name: "fail2ban", Format: "ini", Doc: "jail.conf(5)",
+		Files:    []string{"/etc/fail2ban/**"},
+		comments: "#;", behind: ";", spaced: true, deeper: true, spells: "t", yes: configparserTruths, sign: " = ",
+	},
+	supervisorINI: {
+		Name: "supervisor", Format: "ini", Doc: "supervisord's configuration file",
+		Files:    []string{"/etc/supervisor/**", "supervisord.conf"},
+		comments: "#;", behind: "#;", spaced: true, deeper: true, spells: "t", yes: configparserTruths, sign: "=",
+	},
+	postgresINI: {
+		Name: "postgresql", Format: "ini", Doc: "Setting Parameters, in PostgreSQL's manual",
+		Files:    []string{"postgresql.conf", "postgresql.auto.conf", "/etc/postgresql/**/conf.d/*.conf"},
+		comments: "#", behind: "#", quotes: "'", inside: escapes{"n\nt\tr\rb\bf\f\\\\", dropOthers}, noSections: true,
+		yes: "on off true false yes no 1 0", sign: " = ",
+	},
+	postfixINI: {
+		Name: "postfix", Format: "ini", Doc: "postconf(5)",
+		Files:    []string{"/etc/postfix/main.cf", "/etc/postfix-*/main.cf"},
+		comments: "#", noSections: true, spells: "t", yes: "yes no", sign: " = ",
+	},
+	shellEnv: {
+		Name: "shell", Format: "env", Doc: "sh(1), and systemd.exec(5) for EnvironmentFile=",
+		Files: []string{
+			"/etc/default/**", "/etc/sysconfig/**", "/etc/environment", "/etc/locale.conf", "/etc/vconsole.conf",
+			"os-release", "lsb-release", ".bashrc", ".profile", ".bash_profile", "*.sh", "/etc/profile.d/**",
+		},
+	},
+	composeEnv: {
+		Name: "compose", Format: "env", Doc: "the .env files of docker compose, which dotenv libraries read, too",
+		Files: []string{".env", ".env.*", "*.env"},
+	},
+	sshClient: {Name: "ssh", Format: "keyword", Doc: "ssh_config(5)", Files: []string{"ssh_config", "/etc/ssh/ssh_config.d/*.conf", "**/.ssh/config"}},
+	sshServer: {Name: "sshd", Format: "keyword", Doc: "sshd_config(5)", Files: []string{"sshd_config", "/etc/ssh/sshd_config.d/*.conf"}},
+	redisConf: {
+		Name: "redis", Format: "keyword", Doc: "the comments in redis.conf",
+		Files: []string{"redis.conf", "redis-*.conf", "valkey.conf", "/etc/redis/**/*.conf"},
+	},
+}
+
+// configparserTruths are the words for true and false that Python's configparser accepts.
+const configparserTruths = "true false yes no on off 1 0"
+
+// Dialects returns the dialects that a scroll can name, in the order in which their file patterns are tried.
+func Dialects() []Grammar {
+	return slices.DeleteFunc(slices.Clone(dialects[:]), func(g Grammar) bool { return g.Name == "" })
+}
+
+// dialectNamed returns the dialect with the given name.
+func dialectNamed(name string) (d dialect, ok bool) {
+	for i := range dialects {
+		if name != "" && dialects[i].Name == name {
+			return dialect(i), true
+		}
+	}
+	return 0, false
+}
+
+func (d dialect) grammar() *Grammar { return &dialects[d] }

@@ -1,0 +1,18 @@
+package repository
+
+import (
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+)
+
+var _ = port.DeclareTraits(port.Traits{
+	Kind:   &Kind,
+	Boot:   port.BootRule{Tree: port.WritesFiles, NotBooted: port.Works},
+	Claims: port.Claims{Writes: Kind.Writes},
+	Path:   port.PathTraits{Change: port.NoPath, Changed: port.CompareStates(filesIn)},
+	InTest: port.AppliesInTest,
+})
+
+func filesIn(name string, a Archive) map[string]host.Node {
+	return map[string]host.Node{sourceFile(name): a.Source.Node, keyFile(name): a.Key.Node, authFile(name): a.Auth.Node}
+}

@@ -1,0 +1,155 @@
+package service
+
+import (
+	"context"
+	"slices"
+
+	"golem/reconcilers/port"
+	"golem/reconcilers/system/systemd"
+	"golem/scrolls"
+)
+
+// FiresLast marks that reload_on applies once more when its glyph is removed: a unit that keeps running must reload the
+// restored files.
+func (Reconciler) FiresLast() {}
+
+// leaves reports whether this run removes a glyph from the scroll.
+func leaves(w *port.World, g *scrolls.Glyph) bool {
+	return (w.Located || w.Applying) && w.InForce(g.Key) == nil
+}
+
+// Foretell implements port.Firer. It plans a reload or restart only for a unit that will be running.
+func (Reconciler) Foretell(w *port.World, g *scrolls.Glyph, resource, action string) (*port.UnitEffect, error) {
+	if !w.Host.IsUp() {
+		return nil, nil
+	}
+	if leaves(w, g) && w.Host.Systemd() {
+		u, err := systemd.Find(context.Background(), w, resource) // an earlier run may have removed the glyph
+		if err != nil || systemd.RemovedWith(w, u.ID) != "" {
+			return nil, err
+		}
+	}
+	return foretell(w, g, resource, action)
+}
+
+func foretell(w *port.World, g *scrolls.Glyph, resource, action string) (*port.UnitEffect, error) {
+	u := systemd.Cached(w, resource)
+	effect := &port.UnitEffect{Do: action, Unit: resource}
+	if u != nil {
+		effect.Unit = u.ID
+	}
+	running, planned := systemd.Planned(w, resource)
+	switch {
+	case planned && !running:
+		return nil, nil
+	case planned, u != nil && u.Running():
+		var err error
+		if u != nil {
+			effect.Along, err = triggeredWith(w, u, action)
+		}
+		return effect, err
+	case leaves(w, g):
+		return nil, nil
+	case u == nil || !u.Known():
+		effect.Reason = "if it is running then"
+		return effect, nil
+	case u.Active == "failed" && argumentsOf(g.Attrs).state == "running":
+		effect.Do, effect.Reason = "restart", "it failed"
+		return effect, nil
+	}
+	down, err := notedAndDown(context.Background(), w, u.ID)
+	if err != nil || !slices.Contains(down, u.ID) {
+		return nil, err
+	}
+	effect.Do, effect.Reason, effect.Along = "restart", "it went down in an earlier run", down[1:]
+	return effect, nil
+}
+
+// triggeredWith lists the running services that systemd restarts or reloads together with a unit.
+func triggeredWith(w *port.World, u *systemd.Unit, action string) (along []string, err error) {
+	ctx := context.Background() // Foretell has no context; the queries have a timeout
+	var ids []string
+	if action == "reload" {
+		ids, err = systemd.ReloadsWith(ctx, w, u)
+	} else {
+		var dependents []*systemd.Unit
+		dependents, err = systemd.RunningDependents(ctx, w, u)
+		for _, o := range dependents {
+			ids = append(ids, o.ID)
+		}
+	}
+	for _, id := range ids {
+		if o := systemd.Cached(w, id); o != nil && o.Running() && o.Suffix() == "service" {
+			along = append(along, o.ID)
+		}
+	}
+	return along, err
+}
+
+// Fire reloads or restarts a unit for reload_on or restart_on, but skips a stopped unit. It restarts a failed unit that is
+// declared running, or that ran until golem's previous action, because the changed files may have caused the failure.
+func (Reconciler) Fire(ctx context.Context, w *port.World, g *scrolls.Glyph, resource, action string) (did bool, err error) {
+	defer w.Forget()
+	if !w.Host.Systemd() {
+		return false, nil
+	}
+	systemd.Invalidate(w)
+	u, err := systemd.Find(ctx, w, resource)
+	if err == nil {
+		u, err = systemd.AwaitStable(ctx, w, u)
+	}
+	if err != nil {
+		return false, err
+	}
+	if !u.Running() {
+		if starts, err := triggerStarts(ctx, w, g, u); !starts {
+			return false, err
+		}
+		action = "restart"
+	}
+	if err := systemd.RereadFiles(ctx, w, u); err != nil {
+		return false, err
+	}
+	if action != "reload" && u.NearsStartLimit() {
+		if err := systemd.System.ResetFailed(ctx, w, u.ID); err != nil {
+			return false, err
+		}
+	}
+	watch, err := actWithFollowers(ctx, w, g.Key, action, u)
+	if err != nil {
+		return false, err
+	}
+	if action != "reload" || u.Suffix() == "service" {
+		watch = append(watch, port.StartedUnit{Key: g.Key, Unit: u.ID})
+	}
+	_, err = systemd.Watch(ctx, w, watch...)
+	return err == nil, err
+}
+
+// triggerStarts reports whether reload_on or restart_on should start a unit that is not running.
+func triggerStarts(ctx context.Context, w *port.World, g *scrolls.Glyph, u *systemd.Unit) (bool, error) {
+	if (leaves(w, g) && !w.RollsBack) || !u.Startable() { // a rollback may have removed its package
+		return false, nil
+	}
+	// When an earlier run is undone, that run may have caused the failure.
+	mustRun := argumentsOf(g.Attrs).state == "running" && !leaves(w, g)
+	if u.Active == "failed" && (!w.Applying || mustRun) {
+		return true, nil
+	}
+	down, err := notedAndDown(ctx, w, u.ID)
+	return slices.Contains(down, u.ID), err
+}
+
+// notedAndDown returns the units that ran before golem's last action on a unit, and went down by themselves.
+// If the unit itself is among them, it comes first.
+func notedAndDown(ctx context.Context, w *port.World, id string) (ids []string, err error) {
+	note := w.Due.Unit(id).Note()
+	if note == nil {
+		return nil, nil
+	}
+	down, _, err := systemd.WentDown(ctx, w, note)
+	for _, u := range down {
+		ids = append(ids, u.ID)
+	}
+	return ids, err
+}

@@ -1,0 +1,33 @@
+package single
+
+import (
+	"context"
+
+	"golem/reconcilers/port"
+	"golem/reconcilers/port/readback"
+)
+
+// ReadBack implements readback.Reader. Verify has already checked a turn that declares the resource.
+func (r Reconciler[S]) ReadBack(ctx context.Context, w *port.World, reading *readback.Reading) error {
+	t := reading.Turn
+	if t == nil {
+		return r.VerifyUndo(ctx, w, reading.Step)
+	}
+	k, ok := t.Work.(*Work[S])
+	if !ok || len(t.Set) > 0 || k.Target.Unsure {
+		return nil
+	}
+	return r.verify(ctx, w, t, k.Change)
+}
+
+// ChangeOf returns the change that a Reading is about, and whether it changes the host. The undo leads from c.From to c.To.
+func (r Reconciler[S]) ChangeOf(reading *readback.Reading) (c Change[S], acts bool, err error) {
+	if reading.Turn == nil {
+		return r.Inverse(reading.Step)
+	}
+	k, ok := reading.Turn.Work.(*Work[S])
+	if !ok {
+		return c, false, nil
+	}
+	return k.Change, true, nil
+}

@@ -1,0 +1,100 @@
+package effect
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/reconcilers/port/triggers"
+	"golem/scrolls"
+)
+
+// maxNamedFiles is the most files that a suggested trigger names one by one. For more, it names their directories.
+const maxNamedFiles = 3
+
+// triggerLines returns the lines that make a scroll reload or restart a unit for some files, and where to write the
+// lines. Both are empty if the scroll has those triggers already.
+func triggerLines(w *port.World, files []Pending) (instruction, text string) {
+	g, s := declaringGlyph(w, files[0].units()), files[0].commandSubsystem()
+	if s != nil {
+		g = w.InForce(scrolls.MakeKey("command", s.name))
+	}
+	actionFor := func(p Pending) string {
+		switch {
+		case s != nil:
+			return "run"
+		case g != nil && g.Kind == "process": // a process has no reload_on
+			return restart
+		}
+		return neededAction([]Pending{p})
+	}
+	var lines []string
+	changesLine := false
+	for _, action := range []string{reload, restart, "run"} {
+		own := slices.DeleteFunc(slices.Clone(files), func(p Pending) bool { return actionFor(p) != action })
+		others := slices.DeleteFunc(slices.Clone(files), func(p Pending) bool { return actionFor(p) == action })
+		declared := declaredWatch(g, action)
+		if entries := extend(declared, own, others); len(entries) > len(declared.On) {
+			lines = append(lines, declared.Argument()+" = "+hclList(entries))
+			changesLine = changesLine || len(declared.On) > 0
+		}
+	}
+	text = strings.Join(lines, "\n")
+	switch {
+	case len(lines) == 0:
+		return "", ""
+	case g == nil && s != nil:
+		return "Add to the scroll:", s.commandBlock(text)
+	case g == nil && len(lines) == 1:
+		return "Add to the scroll:", fmt.Sprintf("service %q { %s }", files[0].Unit, text)
+	case g == nil:
+		return "Add to the scroll:", fmt.Sprintf("service %q {\n  %s\n}", files[0].Unit, strings.Join(lines, "\n  "))
+	case changesLine:
+		return fmt.Sprintf("Change %s to:", g.Key), text
+	}
+	return fmt.Sprintf("Add to %s:", g.Key), text
+}
+
+// declaredWatch returns the trigger that g has for an action. g may be nil.
+func declaredWatch(g *scrolls.Glyph, action string) triggers.Watch {
+	t := port.Trigger{Action: action}
+	if g != nil {
+		t.On = slices.Clone(port.Strings(g.Attrs, t.Argument()))
+	}
+	return triggers.Of(t, g)
+}
+
+// extend returns a trigger's entries with those that it lacks for the files. A new entry covers none of the other files.
+func extend(watch triggers.Watch, files, others []Pending) []string {
+	for _, p := range files {
+		if watch.CoversFile(p.Key, p.Path) {
+			continue
+		}
+		entry := triggers.EntryFor(p.Key)
+		dir := path.Dir(entry)
+		isSharedDir := dir == "/etc/default" || slices.Contains(host.UnitDirs, dir)
+		isOwnDir := host.Beneath(dir, "/etc") && !isSharedDir
+		holdsOthers := slices.ContainsFunc(others, func(o Pending) bool { return host.Beneath(triggers.PathOf(o.Key), dir) })
+		if len(files) > maxNamedFiles && isOwnDir && !holdsOthers {
+			entry = dir
+		}
+		watch.On = append(watch.On, entry)
+	}
+	return watch.On
+}
+
+// declaringGlyph returns the first service or process glyph that declares any of the units, or nil.
+func declaringGlyph(w *port.World, units []string) *scrolls.Glyph {
+	for _, unit := range units {
+		if g := w.Declares(port.UnitSort, unit); g != nil {
+			return g
+		}
+		if g := w.InForce(scrolls.MakeKey("process", strings.TrimSuffix(unit, ".service"))); g != nil {
+			return g
+		}
+	}
+	return nil
+}

@@ -1,0 +1,163 @@
+// Package effect finds out whether a changed file in /etc, or a certificate, takes effect.
+//
+// A plan feeds its changes and triggers (like reload_on) to a Forecast, which warns of files that no service will load.
+// A run feeds them to a Monitor, which also reads the logs, file accesses and ports of the units that it starts or reloads.
+// The journal keeps a list of Pending files, for golem status and for triggers that are added later.
+// subsystems.go has the parts of the base system that load files on request, like netplan.
+// certificates.go finds the servers that name a certificate, and objections.go reads what a server says about a reload.
+// refusals.go has the table of known servers, lockout.go finds the services that lose access to a path, tables.go finds
+// Postfix's unbuilt tables, and zones.go the zones that BIND has not loaded. loading.go waits for the end of a reload, and
+// language.go turns a log into English. programs.go finds the services that run a replaced program.
+//
+// All of this is evidence, not proof. A source that cannot be read (no journald, no inotify, no root) yields no
+// finding and no error, but the report names an unread log. The package never changes the host. The tests with real servers are in e2e/effect.
+//
+// docs/effect.md has the usual warnings. The package also warns of systemd's system.conf without its reload, a removed sysctl
+// line whose value the kernel keeps, a file written after its package started the service, a restored file that an undo's
+// reload did not open, and a changed socket that systemd has closed. A change of a unit's dependencies alone needs no restart.
+//
+// Limits of the warnings:
+//
+//   - A triggered command that looks like a reload, like rndc reload, is trusted. A reload by hand that bypasses systemd is
+//     seen only if the server logs it to the journal, or replaces its workers.
+//   - In tmpfiles.d, only the rules that create a path are judged. A .link file, or a sysctl that the kernel lacks, is not.
+//   - inotify does not tell who opened a file. If ExecReload tests the file first, the file counts as loaded. With a stays_up
+//     below one second, opened files are not judged.
+//
+// Limits of the logged errors:
+//
+//   - An error is old if the unit also logged it since its previous start or reload; after a restart, also at its previous
+//     start. If the journal no longer has that start, an error is only quoted. So is a warning of deprecation.
+//     A known server's refusal of a whole reload is never old.
+//   - A translated log must come from gettext, and be readable: not Japanese in the locale C.
+//   - A log file needs timestamps with a year, in local time or UTC. Otherwise each error in its last 256 KiB is old.
+//   - Lines about a client's request are skipped. One that names a changed file must have an address or an HTTP method for that.
+//   - Of a flood, the first few thousand lines are read. A line that may quote a file with secrets is withheld.
+package effect
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/system/configtest"
+)
+
+// The ways in which a service loads a file. A start counts as a restart.
+const (
+	reload  = "reload"
+	restart = "restart"
+)
+
+// satisfies reports whether an action on a unit loads a file that needs a reload or a restart. A stopped unit will
+// load the file at its next start.
+func satisfies(action, needed string) bool {
+	return action == needed || slices.Contains([]string{"start", "stop", restart, "try-restart"}, action)
+}
+
+// A Finding is a warning that a change is not in effect.
+type Finding struct {
+	Key    string `json:"key"`
+	Unit   string `json:"unit"`          // the service that reads the file; empty if another type of program does
+	Reason string `json:"reason"`        // whole sentences, followed by Fix
+	Fix    string `json:"fix,omitempty"` // a line for the scroll, or a command
+}
+
+// isIgnored reports whether ignore_checks names a unit, a file, or a directory above the file.
+func isIgnored(patterns []string, unit, file string) bool {
+	for ; len(file) > 1; file = path.Dir(file) {
+		if configtest.Matches(patterns, "effect:"+file) {
+			return true
+		}
+	}
+	return configtest.Matches(patterns, "effect:"+unit)
+}
+
+// groupByUnit splits a list by unit or subsystem, in the order of first mention.
+func groupByUnit(all []Pending) (groups [][]Pending) {
+	for _, p := range all {
+		hasSameReader := func(g []Pending) bool { return g[0].Unit == p.Unit && g[0].commandSubsystem() == p.commandSubsystem() }
+		if i := slices.IndexFunc(groups, hasSameReader); i >= 0 {
+			groups[i] = append(groups[i], p)
+		} else {
+			groups = append(groups, []Pending{p})
+		}
+	}
+	return groups
+}
+
+// neededAction returns the action that loads all of one unit's files.
+func neededAction(files []Pending) string {
+	if slices.ContainsFunc(files, func(p Pending) bool { return p.Needs == restart || p.advisesRestart }) {
+		return restart
+	}
+	return reload
+}
+
+// needsReboot reports whether the files need a restart that would end the host's sessions.
+func needsReboot(files []Pending) bool {
+	name, _ := splitUnit(files[0].Unit)
+	return neededAction(files) == restart && slices.Contains([]string{"dbus", "dbus-broker", "user"}, name)
+}
+
+// describe returns the warning that a unit has not loaded some files, with a systemctl command as the fix. The arguments
+// of format are the unit, the files and "reload" or "restart".
+func describe(files []Pending, format string) Finding {
+	unit, action, subject := files[0].Unit, neededAction(files), andMore(host.Quoted(files[0].Path), len(files))
+	if slices.ContainsFunc(files, func(p Pending) bool { return p.ReloadSkipped }) {
+		format = "The reload of %[1]s did not open %[2]s: the service needs a restart, or does not use that file."
+	}
+	if files[0].IsProgram {
+		format = "%[1]s still runs the old %[2]s."
+	}
+	command := []string{action, unit}
+	if needsReboot(files) {
+		command = []string{"reboot"}
+	}
+	f := Finding{
+		Key: string(files[0].Key), Unit: unit, Reason: fmt.Sprintf(format, unit, subject, action),
+		Fix: "systemctl " + host.CommandText(command),
+	}
+	if i := slices.IndexFunc(files, func(p Pending) bool { return p.Objection != "" }); i >= 0 {
+		f.Reason = fmt.Sprintf("%s needs a restart for the change of %s. It logged: %s.", unit, subject, strings.TrimSuffix(files[i].Objection, "."))
+	}
+	if i := slices.IndexFunc(files, func(p Pending) bool { return p.startOnly != "" }); i >= 0 {
+		f.Reason += fmt.Sprintf(" A reload does not apply the setting %q.", files[i].startOnly)
+	}
+	if i := slices.IndexFunc(files, func(p Pending) bool { return p.Obstacle != "" }); i >= 0 {
+		f.Reason = fmt.Sprintf("%s has not loaded %s. %s. Correct that first.", unit, host.Quoted(files[i].Path), files[i].Obstacle)
+	}
+	if s := files[0].commandSubsystem(); s != nil {
+		f.Reason, f.Fix = fmt.Sprintf("The change of %s takes effect only after %q.", subject, s.command), s.command
+	}
+	if s := files[0].subsystem(); s != nil && s.isNetwork {
+		f.Reason += " The next boot would load it untested, so --confirm-within proves nothing."
+	}
+	return f
+}
+
+// andMore names a list by its first item and its length.
+func andMore(first string, count int) string {
+	if count == 1 {
+		return first
+	}
+	return fmt.Sprintf("%s and %d more", first, count-1)
+}
+
+func hclList(items []string) string {
+	var quoted []string
+	for _, item := range items {
+		quoted = append(quoted, strconv.Quote(item))
+	}
+	return "[" + strings.Join(quoted, ", ") + "]"
+}
+
+// withFix completes a finding's reason with an instruction and its fix, and hides secrets.
+func (f Finding) withFix(h *host.Host, instruction, fix string) Finding {
+	f.Fix = h.Secrets.Redact(fix)
+	f.Reason = strings.TrimSpace(h.Secrets.Redact(f.Reason+" "+instruction) + " " + f.Fix)
+	return f
+}

@@ -1,0 +1,150 @@
+package effect
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"golem/internal/pattern"
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/reconcilers/system/systemd"
+	"golem/scrolls"
+)
+
+// A Forecast predicts which changes of a plan will not take effect. Call AddTurn and AddTrigger in execution order.
+type Forecast struct {
+	timeline
+	clock   time.Duration
+	stored  string    // the journal's encoded list of changed files that services have not loaded yet
+	earlier []Pending // the files that previous runs left waiting for a reload
+	// isVerified is true once the list of files waiting for a reload has been checked against the host, to drop those that
+	// were loaded since the last run.
+	isVerified bool
+	// hasScroll is false for golem destroy, rollback and try, which have no scroll to add a reload_on to.
+	hasScroll bool
+	// tablesBefore has the tables that Postfix uses before the run, if the run changes main.cf.
+	tablesBefore []table
+}
+
+// NewForecast starts the forecast of a plan. It reads nothing from the host until a file in /etc changes.
+func NewForecast(w *port.World, stored string, ignore []string, hasScroll bool) *Forecast {
+	return &Forecast{
+		timeline: timeline{
+			host: w.Host, blobs: w.Blobs, ignore: ignore,
+			needsNoRestart: map[string]bool{}, startOnly: map[string]string{}, sysctlBefore: map[string]string{},
+		},
+		stored: stored, earlier: decodePending(w, stored), hasScroll: hasScroll,
+	}
+}
+
+func (f *Forecast) verifiedEarlier(ctx context.Context, w *port.World) []Pending {
+	if !f.isVerified {
+		f.earlier, f.isVerified = stillPending(ctx, w, f.earlier), true
+	}
+	return f.earlier
+}
+
+// IsOverdue reports whether a reload_on or restart_on must fire although its file does not change in this run. That
+// happens if an earlier run changed the file before the trigger was added, and the service has not loaded it since.
+func (f *Forecast) IsOverdue(ctx context.Context, w *port.World, t port.Trigger, g *scrolls.Glyph, resource string) bool {
+	waits := func(p Pending) bool { return !p.Fired && p.isLoadedBy(t, g, resource) }
+	if !f.hasScroll || !slices.ContainsFunc(f.earlier, waits) {
+		return false
+	}
+	w.Host.Trace.Lose(errors.New("the plan depends on when a service was reloaded"))
+	return slices.ContainsFunc(f.verifiedEarlier(ctx, w), waits)
+}
+
+// AddTurn records the files that a planned change writes, and the units that it starts, stops or reloads.
+func (f *Forecast) AddTurn(t *port.Turn) {
+	f.clock++
+	f.addChanges(t, f.clock)
+	f.mayGainFiles = f.mayGainFiles || (t.Acts && t.RunsPrograms)
+	for _, u := range t.Units {
+		f.addEffect(u)
+	}
+	if !t.Acts || !isSettingsTurn(t) {
+		return
+	}
+	file, r := t.Resource, t.Replacement
+	if host.HoldsUnits(file) {
+		wasHarmless, isRepeated := f.needsNoRestart[file]
+		f.needsNoRestart[file] = (wasHarmless || !isRepeated) && keepsProcessSettings(f.host, file, r.From, r.To)
+	}
+	if setting := changedStartOnly(f.host, file, r.From, r.To); setting != "" {
+		f.startOnly[file] = setting
+	}
+}
+
+// AddTrigger records a reload, restart or command that a change will trigger. effect is nil for a command.
+func (f *Forecast) AddTrigger(g *scrolls.Glyph, effect *port.UnitEffect) {
+	f.addHandler(g, "run")
+	f.clock++
+	f.addCommand(g, f.clock)
+	if effect != nil {
+		f.addEffect(*effect)
+	}
+}
+
+func (f *Forecast) addEffect(u port.UnitEffect) {
+	f.clock++
+	if u.Todo != "" { // the plan already advises a restart of this unit, so do not warn twice
+		f.ignore = append(slices.Clip(f.ignore), "effect:"+u.Unit)
+	}
+	for _, unit := range append([]string{u.Unit}, u.Along...) {
+		f.actions = append(f.actions, action{u.Do, unit, f.clock})
+	}
+}
+
+// Findings returns the plan's warnings: those about services, then one for each ignored file.
+func (f *Forecast) Findings(ctx context.Context, w *port.World) (all []Finding) {
+	if len(f.changes)+len(f.omissions) > 0 {
+		pending := slices.DeleteFunc(f.pendingFiles(f.verifiedEarlier(ctx, w)), func(p Pending) bool {
+			return f.isLoaded(p) || f.isInEffectAlready(p) || systemd.RemovedWith(w, p.Unit) != ""
+		})
+		all = f.advise(w, pending, "%s reads %s, but this run does not %s it afterwards.", func(Pending) bool { return f.hasScroll })
+	}
+	if _, changesTables := f.lastChange(postfixSettings); changesTables {
+		f.tablesBefore = currentTables(f.host)
+	}
+	tables := f.unbuiltTables(w, f.tablesBefore, f.hasScroll)
+	return slices.Concat(f.lockOuts(w), all, tables, f.omittedCommands(), f.fileWarnings(w))
+}
+
+// advise returns a warning for each unit that has not loaded its changed files. It suggests a reload_on or restart_on line
+// where that would help, and otherwise a systemctl command.
+func (l *timeline) advise(w *port.World, pending []Pending, format string, canTrigger func(Pending) bool) (all []Finding) {
+	pending = slices.DeleteFunc(slices.Clone(pending), func(p Pending) bool { // if several services may read the file, warn only about the declared ones
+		return declaringGlyph(w, p.units()) == nil && declaringGlyph(w, p.Others) != nil
+	})
+	for _, files := range groupByUnit(pending) {
+		f := describe(files, format)
+		instruction, fix := triggerLines(w, files)
+		isOfOtherScroll := slices.ContainsFunc(files[0].units(), func(unit string) bool {
+			record := cmp.Or(w.Record(port.UnitSort, unit), w.Record("process", strings.TrimSuffix(unit, ".service")))
+			return record != nil && len(record.Layers) > 0 && record.Layers[0].Lineage != l.lineage
+		})
+		canAddTrigger := fix != "" && !isOfOtherScroll && !needsReboot(files)
+		if !canAddTrigger || files[0].RemovedFrom != "" || !slices.ContainsFunc(files, canTrigger) {
+			instruction, fix = "To load the change, run:", f.Fix
+		}
+		all = append(all, f.withFix(w.Host, instruction, fix))
+	}
+	return all
+}
+
+// managerSetting matches the lines of a unit file that concern only systemd, and not the running process.
+var managerSetting = pattern.Of(`(?m)^(\s*#.*\n)*\s*(\[\w+\]|(Wants|Requires|After|Before|PartOf|BindsTo|Conflicts|OnFailure|` +
+	`WantedBy|RequiredBy|ExecStartPost|ExecReload|ExecStop|ExecStopPost)\s*=.*)$`)
+
+// keepsProcessSettings reports whether two versions of a unit file differ only in settings that need no restart.
+func keepsProcessSettings(h *host.Host, file string, from, to host.Node) bool {
+	settings := func(text string) []string { return strings.Fields(managerSetting().ReplaceAllString(text, "")) }
+	before, knowsBefore := contentOf(h, file, from)
+	after, knowsAfter := contentOf(h, file, to)
+	return knowsBefore && knowsAfter && slices.Equal(settings(before), settings(after))
+}

@@ -1,0 +1,223 @@
+package effect
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"golem/internal/pattern"
+	"golem/reconcilers/host"
+	"golem/reconcilers/host/rootfs"
+	"golem/reconcilers/port"
+	"golem/reconcilers/port/triggers"
+	"golem/reconcilers/system/systemd"
+	"golem/scrolls"
+)
+
+// A Pending is a changed file that a running service has not loaded. The journal stores a list of them.
+type Pending struct {
+	Key     scrolls.Key   `json:"key"`
+	Path    string        `json:"path"`
+	Unit    string        `json:"unit"`              // "" if only the command of a subsystem loads the file
+	Leaders []string      `json:"leaders,omitempty"` // the units that pass a reload or restart on to Unit
+	Others  []string      `json:"others,omitempty"`  // other services that may read the file, if Unit is only a guess
+	Needs   string        `json:"needs"`             // reload or restart
+	Boot    string        `json:"boot"`
+	At      time.Duration `json:"at"`               // when the file changed, as monotonic time since the boot
+	Loaded  string        `json:"loaded,omitempty"` // the version of the file that the service runs with
+	// ReloadSkipped reports that a reload did not open the file.
+	ReloadSkipped bool `json:"reload_skipped,omitempty"`
+	// Objection is the line in which the service logged that the change needs a restart.
+	Objection string `json:"objection,omitempty"`
+	// Obstacle is a sentence on why a reload could not load the file, if a restart would not help either.
+	Obstacle string `json:"obstacle,omitempty"`
+	// Zone names the zone of BIND that has the file, if BIND has declined that one zone.
+	Zone string `json:"zone,omitempty"`
+	// IsProgram reports that the file is the executable or the script that the service runs.
+	IsProgram bool `json:"program,omitempty"`
+	// Fired reports that a trigger has fired for the file, so that no later run fires the trigger again.
+	Fired bool `json:"fired,omitempty"`
+	// RemovedFrom names the scroll that had a restart_on for the change, if the same run removed that service glyph.
+	// Path is then a key, unless the content of a file changed.
+	RemovedFrom string `json:"removed_from,omitempty"`
+
+	advisesRestart bool
+	startOnly      string // a changed setting that a reload does not apply
+	isUnreadable   bool   // the obstacle is the file's permissions
+}
+
+func newPending(c change, r reader, all []reader) Pending {
+	p := Pending{Key: c.key, Path: c.path, At: c.at, Unit: r.ID, Leaders: r.leaders(), Needs: r.needs}
+	p.advisesRestart = r.hasName("dnsmasq") // dnsmasq rereads only its hosts files on a reload, not its configuration
+	for _, other := range all {
+		if r.isGuess && other.ID != r.ID {
+			p.Others = append(p.Others, other.ID)
+		}
+	}
+	return p
+}
+
+// units returns the service that reads the file, and the units that propagate a reload or restart to it.
+func (p Pending) units() []string { return append([]string{p.Unit}, p.Leaders...) }
+
+// candidates returns the units whose reload or restart counts as loading the file.
+func (p Pending) candidates() []string { return append(p.units(), p.Others...) }
+
+// subsystem returns the subsystem that has yet to load the file; nil if p is about another service.
+func (p Pending) subsystem() *subsystem {
+	if s := subsystemOf(p.Path); s != nil && (p.Unit == "" || p.Unit == s.unit) {
+		return s
+	}
+	return nil
+}
+
+// commandSubsystem returns the subsystem whose command loads the file; nil if a unit loads it.
+func (p Pending) commandSubsystem() *subsystem {
+	if p.Unit != "" {
+		return nil
+	}
+	return subsystemOf(p.Path)
+}
+
+func (p Pending) isSameFile(other Pending) bool { return p.Path == other.Path && p.Unit == other.Unit }
+
+func (p Pending) isIgnored(patterns []string) bool {
+	return slices.ContainsFunc(p.units(), func(unit string) bool { return isIgnored(patterns, unit, p.Path) })
+}
+
+// isLoadedBy reports whether t, a reload_on or restart_on of the glyph g, matches the file and makes its service load it.
+func (p Pending) isLoadedBy(t port.Trigger, g *scrolls.Glyph, resource string) bool {
+	if g.Kind == "process" {
+		resource = port.ServiceOf(resource)
+	}
+	return slices.Contains(p.units(), resource) && satisfies(t.Action, p.Needs) && triggers.Of(t, g).CoversFile(p.Key, p.Path)
+}
+
+// scroll returns the name of the scroll under which golem status lists p, or "".
+func (p Pending) scroll(w *port.World) string { return cmp.Or(scrollOf(w, p.Path), p.RemovedFrom) }
+
+// scrollOf returns the name of a scroll that declares a path, or "".
+func scrollOf(w *port.World, file string) string {
+	if record := w.Record(port.PathSort, file); record != nil && len(record.Layers) > 0 {
+		return record.Layers[len(record.Layers)-1].Lineage
+	}
+	return ""
+}
+
+// monotonicNow reads the clock of systemd's timestamps, which setting the time does not move.
+func monotonicNow() time.Duration {
+	var now unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_MONOTONIC, &now) // this clock always exists
+	return time.Duration(now.Nano())
+}
+
+func wallTime(at time.Duration) time.Time { return time.Now().Add(at - monotonicNow()) }
+
+// decodePending decodes the journal's list of changed files that services have not loaded. It drops entries from
+// before the last reboot, and those that belong to no scroll.
+func decodePending(w *port.World, stored string) (all []Pending) {
+	if stored == "" || json.Unmarshal([]byte(stored), &all) != nil {
+		return nil // a damaged list of warnings must not stop a run, which replaces the list
+	}
+	return slices.DeleteFunc(all, func(p Pending) bool { return p.Boot != w.Host.BootID() || p.scroll(w) == "" })
+}
+
+// reloadNotice matches the line that a server logs when a signal or its own tool makes it reload.
+var reloadNotice = pattern.Of(`(?i)received (signal )?SIGHUP|SIGHUP received|\breload(ing|ed)\b.*\bconfig|\breload -- `)
+
+// loadTimes are the times at which a service last loaded its files.
+type loadTimes struct{ started, reloaded time.Duration }
+
+// readLoadTimes returns when a service was last started and reloaded, by golem or anybody else. A service that is
+// stopped or cannot be queried is treated as just started, so that it causes no warning about unloaded files.
+func readLoadTimes(ctx context.Context, h *host.Host, unit string, since time.Duration) loadTimes {
+	const started, changed = "InactiveExitTimestampMonotonic", "StateChangeTimestampMonotonic"
+	const mainStarted, active = "ExecMainStartTimestampMonotonic", "ActiveEnterTimestampMonotonic"
+	values, err := systemd.Properties(ctx, h, unit, "ActiveState", "MainPID", "ReloadResult", started, changed, mainStarted, active)
+	if err != nil && ctx.Err() == nil && h.Systemd() {
+		cause, _ := host.Diagnose(err)
+		h.Unanswered.AddNote("golem could not find out whether %s has loaded its files: %s.", unit, strings.TrimSuffix(cause, "."))
+	}
+	if err != nil || !systemd.IsUp(values["ActiveState"]) {
+		return loadTimes{started: monotonicNow()}
+	}
+	timeOf := func(name string) time.Duration {
+		microseconds, _ := strconv.ParseInt(values[name], 10, 64) // 0 for never
+		return time.Duration(microseconds) * time.Microsecond
+	}
+	times := loadTimes{max(timeOf(started), timeOf(mainStarted)), workersReplacedAt(rootfs.Root(h.Root), unit, values["MainPID"])}
+	if values["ReloadResult"] != "success" {
+		return times
+	}
+	if timeOf(changed) > timeOf(active) { // only a reload changes the state of an active service
+		times.reloaded = max(times.reloaded, timeOf(changed))
+	}
+	if max(times.started, times.reloaded) <= since {
+		lines, _ := readJournal(ctx, h, unit, "_SYSTEMD_UNIT="+unit, systemd.Since(wallTime(since))) // a partial result is still useful
+		for _, line := range lines {
+			if reloadNotice().MatchString(line.text) && !line.isError(nil) && !line.isAboutRequest(false) {
+				times.reloaded = line.at
+			}
+		}
+	}
+	return times
+}
+
+// stillPending drops the files that their services have since loaded, and the files that were reverted to the loaded version.
+func stillPending(ctx context.Context, w *port.World, all []Pending) []Pending {
+	times := map[string]loadTimes{}
+	for _, files := range groupByUnit(all) {
+		if unit := files[0].Unit; unit != "" {
+			times[unit] = readLoadTimes(ctx, w.Host, unit, files[0].At)
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(p Pending) bool {
+		hasLoaded := func(unit string) bool {
+			reloadCounts := p.Needs == reload || p.ReloadSkipped
+			return times[unit].started > p.At || (reloadCounts && times[unit].reloaded > p.At)
+		}
+		if p.isMoot(w) || slices.ContainsFunc(p.candidates(), hasLoaded) || p.isZoneLoaded(ctx, w.Host) {
+			return true
+		}
+		s := p.subsystem()
+		return s != nil && s.hasLoaded(ctx, w.Host, p)
+	})
+}
+
+// isMoot reports whether a file is back at the version that its service has loaded, or has become a directory.
+func (p Pending) isMoot(w *port.World) bool {
+	if !path.IsAbs(p.Path) {
+		return false
+	}
+	now, err := w.Host.Observe(w.Dirs, p.Path, 0)
+	return err == nil && (version(now) == p.Loaded || now.Type == host.Dir)
+}
+
+// Status returns, by scroll name, warnings about services that have not loaded a changed file, and about unbuilt tables.
+// The string argument is the journal's encoded list of such files.
+func Status(ctx context.Context, w *port.World, stored string, ignore []string) map[string][]Finding {
+	all := slices.DeleteFunc(decodePending(w, stored), func(p Pending) bool { return p.isIgnored(ignore) })
+	byScroll, findings := map[string][]Pending{}, tableStatus(w, ignore)
+	for _, p := range stillPending(ctx, w, all) {
+		scroll := p.scroll(w)
+		if p.Zone != "" {
+			findings[scroll] = append(findings[scroll], p.describeZone(w.Host))
+		} else {
+			byScroll[scroll] = append(byScroll[scroll], p)
+		}
+	}
+	for scroll, own := range byScroll {
+		for _, files := range groupByUnit(own) {
+			f := describe(files, "%s has not been %[3]sed since %[2]s changed.")
+			findings[scroll] = append(findings[scroll], f.withFix(w.Host, "Run:", f.Fix))
+		}
+	}
+	return findings
+}

@@ -1,0 +1,81 @@
+package effect
+
+import (
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"golem/reconcilers/host/rootfs"
+)
+
+// A PortChange has the ports that a service opened or closed during a run, like "80/tcp" or "127.0.0.1:53/udp".
+type PortChange struct {
+	Unit   string   `json:"unit"`
+	Opened []string `json:"opened"`
+	Closed []string `json:"closed"`
+}
+
+// A portTracker compares the listening sockets of a run's services before and after the run.
+type portTracker struct {
+	before  map[string]string   // the host's ports, by socket
+	ofUnit  map[string][]string // the ports of each tracked unit; nil until start
+	actedAt map[string]time.Duration
+	// tracksNewUnits is set once golem has executed a program, like apt, that may have started any service.
+	tracksNewUnits bool
+}
+
+// start lists the host's ports, the first time that it is called.
+func (t *portTracker) start() {
+	if t.ofUnit == nil {
+		t.before, t.ofUnit, t.actedAt = listeningSockets(), map[string][]string{}, map[string]time.Duration{}
+	}
+}
+
+// track records the ports that a unit had before the run.
+func (t *portTracker) track(unit string, open map[string]string) {
+	t.start()
+	if _, isTracked := t.ofUnit[unit]; !isTracked {
+		t.ofUnit[unit] = portsAmong(open, t.before)
+	}
+}
+
+func portsAmong(open, listening map[string]string) (ports []string) {
+	for socket, address := range listening {
+		if open[socket] != "" {
+			ports = appendNew(ports, address)
+		}
+	}
+	slices.Sort(ports)
+	return ports
+}
+
+// changes returns the differences for the tracked units, and for the services that started during the run.
+func (t *portTracker) changes(root rootfs.Root, began time.Time) (all []PortChange) {
+	if t.before == nil {
+		return nil
+	}
+	now := listeningSockets()
+	if now == nil || maps.Equal(now, t.before) {
+		return nil
+	}
+	for _, link := range root.Glob(invocationPrefix + "*.service") {
+		if info, err := os.Lstat(root.Path(link)); err == nil && t.tracksNewUnits && info.ModTime().After(began) {
+			t.track(strings.TrimPrefix(link, invocationPrefix), nil)
+		}
+	}
+	missingFrom := func(listening map[string]string, ports []string) []string {
+		present := slices.Collect(maps.Values(listening))
+		return slices.DeleteFunc(append([]string{}, ports...), func(p string) bool { return slices.Contains(present, p) })
+	}
+	for _, unit := range slices.Sorted(maps.Keys(t.ofUnit)) {
+		open := openFiles(root, unit)
+		c := PortChange{unit, missingFrom(t.before, portsAmong(open, now)), missingFrom(now, t.ofUnit[unit])}
+		mayBeStarting := len(open) > 0 && len(portsAmong(open, now)) == 0 && monotonicNow()-t.actedAt[unit] < settleTime
+		if len(c.Opened)+len(c.Closed) > 0 && !mayBeStarting {
+			all = append(all, c)
+		}
+	}
+	return all
+}

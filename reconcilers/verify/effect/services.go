@@ -1,0 +1,153 @@
+package effect
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golem/internal/pattern"
+	"golem/reconcilers/host"
+	"golem/reconcilers/host/proc"
+	"golem/reconcilers/host/rootfs"
+	"golem/reconcilers/system/unitfiles"
+)
+
+// systemd keeps a link with this prefix for each active unit. Listing the links is much faster than systemctl.
+const invocationPrefix = "/run/systemd/units/invocation:"
+
+// A service is an active service that is meant to keep running.
+type service struct {
+	*unitfiles.Unit
+	arguments  []string // the paths in /etc that its command line names
+	operands   []string // its unit's command line, without the program
+	hasProcess bool
+}
+
+var etcPath = pattern.Of(`(?:^|[^\w./-]|-\w)(/etc/[\w./@+-]*\w)`)
+
+// listServices returns the active long-running services. One-off jobs are omitted, because they reread their files at
+// each run.
+func listServices(h *host.Host) (all []*service) {
+	root := rootfs.Root(h.Root)
+	links := root.Glob(invocationPrefix + "*.service")
+	if !h.IsUp() || len(links) == 0 {
+		return nil
+	}
+	index := unitfiles.Read(root)
+	for _, link := range links {
+		u := index.Unit(strings.TrimPrefix(link, invocationPrefix))
+		runsOnce := u.Value("Type") == "oneshot" && !u.IsOn("RemainAfterExit")
+		isScheduled := index.Unit(strings.TrimSuffix(u.ID, ".service")+".timer").File != ""
+		servesOneClient := u.Value("StandardInput") == "socket"
+		isJob := runsOnce || isScheduled || servesOneClient
+		if u.File == "" || isJob {
+			continue
+		}
+		s := &service{Unit: u}
+		argv, env := index.Command(u)
+		if len(argv) > 1 {
+			s.operands = argv[1:]
+		}
+		if processes := processesOf(root, u.ID); len(processes) > 0 {
+			s.hasProcess, argv = true, append(argv, processes[0].Arguments()...)
+		}
+		if text := strings.Join(append(argv, env...), " "); strings.Contains(text, "/etc/") {
+			for _, match := range etcPath().FindAllStringSubmatch(text, -1) {
+				s.arguments = append(s.arguments, match[1], root.Real(match[1]))
+			}
+		}
+		all = append(all, s)
+	}
+	return all
+}
+
+// leaders returns the services that pass a reload or restart on to s, as postgresql does to postgresql@15-main.
+func (s *service) leaders() []string { return s.Words("PartOf", "ReloadPropagatedFrom") }
+
+func (s *service) canReload() bool {
+	return s.Value("ExecReload") != "" || s.Value("Type") == "notify-reload"
+}
+
+func (s *service) environmentFiles() (files []string) {
+	for _, file := range s.Values("EnvironmentFile") {
+		files = append(files, strings.TrimPrefix(file, "-"))
+	}
+	return files
+}
+
+// splitUnit returns "postgresql" and "15-main" for "postgresql@15-main.service".
+func splitUnit(unit string) (name, instance string) {
+	name, instance, _ = strings.Cut(strings.TrimSuffix(unit, ".service"), "@")
+	return name, instance
+}
+
+// processesOf returns up to 32 processes from a unit's control group. It supports cgroup v1 and v2.
+func processesOf(root rootfs.Root, unit string) (all []proc.Process) {
+	const maxProcesses = 32
+	name, instance := splitUnit(unit)
+	slice := "/system.slice/"
+	if instance != "" {
+		slice += "system-" + strings.ReplaceAll(name, "-", `\x2d`) + ".slice/"
+	}
+	for _, mount := range []string{"/sys/fs/cgroup", "/sys/fs/cgroup/systemd"} {
+		dir := mount + slice + unit
+		if root.Lacks(dir) { // the unit may set Slice=
+			dir = append(root.Glob(mount+"/*.slice/"+unit), dir)[0]
+		}
+		pids := strings.Fields(root.Read(dir + "/cgroup.procs"))
+		for _, pid := range pids[:min(len(pids), maxProcesses)] {
+			all = append(all, processOf(root, pid))
+		}
+		if len(all) > 0 {
+			break
+		}
+	}
+	return all
+}
+
+func processOf(root rootfs.Root, pid string) proc.Process {
+	number, _ := strconv.Atoi(pid) // a failure gives 0, which no process has
+	return proc.Under(string(root), number)
+}
+
+// maxDescriptors limits a look at a process to its lowest descriptors, where a server has its logs and listening sockets.
+const maxDescriptors = 256
+
+// openFiles maps the files and sockets that a unit has open to their links in /proc.
+func openFiles(root rootfs.Root, unit string) map[string]string {
+	links := map[string]string{}
+	for _, p := range processesOf(root, unit) {
+		for _, open := range p.Descriptors(maxDescriptors) {
+			if links[open.Target] == "" {
+				links[open.Target] = open.Link
+			}
+		}
+	}
+	return links
+}
+
+// workersReplacedAt returns when a server replaced all of its workers at once, or 0. That is the only trace of a
+// reload that bypasses systemd, like `nginx -s reload`.
+func workersReplacedAt(root rootfs.Root, unit, mainPID string) time.Duration {
+	master := processOf(root, mainPID)
+	main, isRunning := master.Stat()
+	if !isRunning {
+		return 0
+	}
+	var starts []time.Duration
+	hasWorkerTitle := false
+	for _, p := range processesOf(root, unit) {
+		stat, _ := p.Stat() // a process that has ended has no parent
+		title := strings.Join(p.Arguments(), " ")
+		isWorker := stat.Parent == master.PID && stat.Name == main.Name && stat.Session == main.Session
+		if isWorker && !strings.Contains(title, "shutting down") {
+			starts = append(starts, stat.StartedAt)
+			hasWorkerTitle = hasWorkerTitle || strings.Contains(title, "worker process")
+		}
+	}
+	if (len(starts) < 2 && !hasWorkerTitle) || slices.Max(starts)-slices.Min(starts) > time.Second {
+		return 0
+	}
+	return slices.Min(starts)
+}

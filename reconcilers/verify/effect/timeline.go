@@ -1,0 +1,194 @@
+package effect
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"golem/internal/pattern"
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/reconcilers/port/triggers"
+	"golem/reconcilers/system/apparmor"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// A change is a file in /etc, a file of a subsystem, or a certificate, that a run writes or removes.
+type change struct {
+	path      string
+	key       scrolls.Key
+	step      *state.Step
+	at        time.Duration
+	from, to  string // versions of the content; empty if a command changes the file
+	isWritten bool   // golem itself writes the file or link
+}
+
+// version identifies the content of a file or link.
+func version(n host.Node) string { return string(n.Type) + ":" + n.Hash + string(n.Target) }
+
+// changesOf returns the files whose content the planned change t modifies.
+func changesOf(t *port.Turn, at time.Duration) (all []change) {
+	if !t.Acts || t.Step == nil || len(t.Step.Glyphs) == 0 {
+		return nil
+	}
+	c := change{path: t.Resource, key: changedKey(t), step: t.Step, at: at}
+	r := t.Replacement
+	isSettingsFile := isSettingsTurn(t) && r.From.Type != host.Dir && r.To.Type != host.Dir
+	if isSettingsFile && !r.From.SameContent(r.To) {
+		c.from, c.to, c.isWritten = version(r.From), version(r.To), r.To.Type != host.Absent
+		return []change{c}
+	}
+	for _, c.path = range slices.Compact(slices.Sorted(slices.Values(t.Touches))) {
+		if c.key.Kind() == "command" && host.Beneath(c.path, "/etc") {
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
+func isSettingsTurn(t *port.Turn) bool {
+	if t.Sort != port.PathSort || t.Replacement == nil {
+		return false
+	}
+	isAuthority := host.Beneath(t.Resource, caDir) && subsystemOf(t.Resource) != nil
+	return host.Beneath(t.Resource, "/etc") || isAuthority || isCertificate(t.Resource)
+}
+
+// changedKey picks the glyph to name in a warning about t. It prefers a changed glyph that stays declared.
+func changedKey(t *port.Turn) scrolls.Key {
+	key := t.Step.Glyphs[0].Key
+	for _, part := range t.Step.Glyphs {
+		if part.Changed && part.New != nil {
+			return part.Key
+		}
+		if part.Changed {
+			key = part.Key
+		}
+	}
+	return key
+}
+
+// An action is a start, stop, restart or reload of a unit.
+type action struct {
+	verb, unit string
+	at         time.Duration
+}
+
+// A timeline orders a run's file changes and systemctl actions: by a counter in a plan, by the monotonic clock in an apply.
+type timeline struct {
+	host      *host.Host
+	ignore    []string // the patterns of ignore_checks
+	lineage   string
+	isRun     bool // false for a plan
+	changes   []change
+	actions   []action
+	omitted   []*Omitted
+	omissions []omission
+	// handlers holds the triggered_by lists of commands that reload a server themselves, like `rndc reload`.
+	handlers []triggers.Watch
+	// needsNoRestart has the changed unit files that a daemon-reload puts into effect.
+	needsNoRestart map[string]bool
+	// startOnly maps a changed file to a setting that its server applies only at a start.
+	startOnly map[string]string
+	index     *readerIndex // nil until needed
+
+	commands     []command
+	written      []written
+	blobs        host.Blobs
+	sysctlBefore map[string]string // the text that each written sysctl file had before the run
+	mayGainFiles bool              // true in a plan whose programs may create files that it does not know
+
+	permissions []permissionChange
+	// granted has the paths whose ACLs an access glyph changes. mayChangeIdentities is true if a restarted service may get
+	// another user or other groups.
+	granted             []string
+	mayChangeIdentities bool
+}
+
+func (l *timeline) readers() *readerIndex {
+	if l.index == nil {
+		l.index = newReaderIndex(l.host)
+	}
+	return l.index
+}
+
+// reloadCommand matches commands like `rndc reload`, `supervisorctl update` and `nft -f FILE`.
+var reloadCommand = pattern.Of(`(?i)reload|restart|reread|reconfig|graceful|\bkill|\bpkill|ctl update|\bnft -f`)
+
+// addHandler records the triggers of a command that looks like a reload. The files that trigger it then count as loaded.
+func (l *timeline) addHandler(g *scrolls.Glyph, argument string) {
+	line := strings.Join(port.Strings(g.Attrs, argument), " ")
+	isVerifiable := l.isRun && strings.Contains(line, "systemctl re")
+	if line != "" && reloadCommand().MatchString(line) && !isVerifiable {
+		l.handlers = append(l.handlers, triggers.OfCommand(g))
+	}
+}
+
+// addChanges records the files that t changes, and the reload commands that it runs, also as an undo.
+func (l *timeline) addChanges(t *port.Turn, at time.Duration) {
+	if !t.Acts {
+		return
+	}
+	l.lineage, l.changes = t.Lineage, append(l.changes, changesOf(t, at)...)
+	l.addOmissions(t, at)
+	l.addWritten(t)
+	l.addPermissions(t, at)
+	for _, g := range t.Set {
+		l.addHandler(g, "run")
+		l.addCommand(g, at)
+	}
+	for _, g := range t.Drop {
+		l.addHandler(g, "undo")
+		l.addCommand(g, 0) // a triggered command that goes is undone, runs again, or gets a warning of its own
+	}
+}
+
+// isLoaded reports whether the run reloads, restarts or stops a file's service after changing the file.
+func (l *timeline) isLoaded(p Pending) bool {
+	loads := func(a action) bool {
+		isInTime := a.at > p.At || a.verb == "stop"
+		return isInTime && slices.Contains(p.candidates(), a.unit) && satisfies(a.verb, p.Needs)
+	}
+	return slices.ContainsFunc(l.actions, loads) || l.isLoadedBySubsystem(p) ||
+		slices.ContainsFunc(l.handlers, func(t triggers.Watch) bool { return t.CoversFile(p.Key, p.Path) })
+}
+
+// pendingFiles pairs each changed file with each service that reads it, whether or not the service has loaded it. It
+// omits a file that was changed back to the version that the service has loaded. The argument has the pairs from
+// previous runs.
+func (l *timeline) pendingFiles(earlier []Pending) (all []Pending) {
+	all = l.omittedRestarts()
+	if len(l.changes) == 0 || len(l.readers().services) == 0 {
+		return all
+	}
+	first, last := map[string]change{}, map[string]change{}
+	for i, c := range l.changes {
+		older := l.changes[len(l.changes)-1-i]
+		first[older.path], last[c.path] = older, c
+	}
+	for _, c := range l.changes {
+		isUnloaded := !c.isWritten && apparmor.IsProfileFile(c.path) // golem itself unloads a removed profile
+		if c != last[c.path] || l.needsNoRestart[c.path] || isUnloaded {
+			continue
+		}
+		readers := l.readers().readersOfChange(c)
+		for _, r := range readers {
+			p := newPending(c, r, readers)
+			if setting := l.startOnly[c.path]; setting != "" && knownServerOf(r.ID).startOnly != nil {
+				p.Needs, p.startOnly = restart, setting
+			}
+			p.Loaded = first[c.path].from
+			if i := slices.IndexFunc(earlier, p.isSameFile); i >= 0 {
+				p.Loaded = earlier[i].Loaded
+			}
+			isRestored := c.to != "" && c.to == p.Loaded
+			isByOwnTool := c.to == "" && !r.hasProcess // a command like `ufw allow` also applies its change
+			needsWarning := !p.isIgnored(l.ignore) && !l.isOmitted(p)
+			if !isRestored && !isByOwnTool && needsWarning {
+				all = append(all, p)
+			}
+		}
+	}
+	return all
+}
