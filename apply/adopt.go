@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -58,7 +57,7 @@ func Adopt(ctx context.Context, o Options, adopted *scrolls.Scroll) error {
 // checkAdoptable refuses a key that is already managed. It also refuses a whole file in which golem manages edits,
 // because part of that file's content came from golem.
 func checkAdoptable(g *scrolls.Glyph, snap *state.Snapshot) error {
-	kind := reconcilers.KindOf(g.Kind)
+	kind := port.KindOf(g.Kind)
 	for _, was := range snap.Applied {
 		if was.Key == g.Key {
 			return fmt.Errorf("adopt %s: golem already manages it, in the scroll %q", g.Key, was.Lineage)

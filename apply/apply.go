@@ -8,9 +8,9 @@ import (
 
 	"golem/apply/kernellog"
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/system/apparmor"
+	"golem/reconcilers/verify/effect"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -157,13 +157,13 @@ type engine struct {
 
 	savedPlanDiff   savedDiff // set by recover, as are failedUndos and overdueRollback
 	failedUndos     undoFailures
-	overdueRollback *Returned            // the rollback of an earlier run that nobody confirmed, or nil
-	planResult                           // set by makePlan
-	record          *runRecord           // set by start
-	guard           *healthGuard         // set by checkBefore
-	kernelLog       *kernellog.Tail      // set by change
-	mover           *dataMover           // set by moveData; nil unless data has moved
-	monitor         *reconcilers.Monitor // set by startMonitor
+	overdueRollback *Returned       // the rollback of an earlier run that nobody confirmed, or nil
+	planResult                      // set by makePlan
+	record          *runRecord      // set by start
+	guard           *healthGuard    // set by checkBefore
+	kernelLog       *kernellog.Tail // set by change
+	mover           *dataMover      // set by moveData; nil unless data has moved
+	monitor         *effect.Monitor // set by startMonitor
 }
 
 func newEngine(o Options) *engine {

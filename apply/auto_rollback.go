@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/upgrade"
 	"golem/reconcilers/verify/checks"
 	"golem/scrolls"
 	"golem/state"
@@ -68,7 +68,7 @@ func (r *Returned) Sentence() string {
 func (r *Returned) loginWarnings() []string {
 	var keys []string
 	for _, s := range r.undo.undoneSteps() {
-		for _, key := range reconcilers.ClosedLogins(s) {
+		for _, key := range closedLogins(s) {
 			keys = append(keys, string(key))
 		}
 	}
@@ -266,7 +266,7 @@ func (rc *recoverer) commitRollback(p *plan.Pending, was *state.Revision, r *Ret
 func countUndone(steps []*state.Step) map[state.Op]int {
 	counts := map[state.Op]int{}
 	for _, s := range steps {
-		for _, part := range reconcilers.PartsOf(s) {
+		for _, part := range upgrade.PartsOf(s) {
 			switch part.Op {
 			case state.Install:
 				counts[state.Remove]++
@@ -300,7 +300,7 @@ func rolledBackLeaves(steps []*state.Step, p *plan.Pending) []state.LeafOutcome 
 func keysOfSteps(steps []*state.Step) []string {
 	keys, seen := []string{}, map[scrolls.Key]bool{}
 	for _, s := range steps {
-		for _, part := range reconcilers.PartsOf(s) {
+		for _, part := range upgrade.PartsOf(s) {
 			if !seen[part.Key] {
 				seen[part.Key] = true
 				keys = append(keys, string(part.Key))

@@ -7,10 +7,10 @@ import (
 	"slices"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/replace"
 	"golem/reconcilers/port"
+	"golem/reconcilers/upgrade"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -18,7 +18,7 @@ import (
 // A batch is a group of turns whose intents are journaled in one transaction.
 type batch struct {
 	leaf       string
-	reconciler port.Reconciler
+	reconciler *port.ResourceType
 	planned    []*port.Turn
 	turns      []*port.Turn  // recomputed from the current host; empty if nothing is left to do
 	steps      []*state.Step // set once the intents are journaled
@@ -32,7 +32,7 @@ func (x *executor) runBatch(ctx context.Context, leaf string, planned []*port.Tu
 		return nil, ctx.Err(), nil
 	}
 	defer x.events.beginActivity(Activity{Leaf: leaf, Key: keyOfTurn(planned[0])})()
-	b := &batch{leaf: leaf, reconciler: reconcilers.Of(planned[0].Request), planned: planned}
+	b := &batch{leaf: leaf, reconciler: plan.TypeOfRequest(planned[0].Request), planned: planned}
 	x.undoer.times.beforeBatch(planned)
 	x.monitor.BeforeBatch(planned[0].Sort)
 	at, failure := x.applyWithRetries(ctx, b)
@@ -105,8 +105,8 @@ func (x *executor) applyTurns(ctx context.Context, b *batch) (failed int, err er
 		b.applied = failed
 		return failed, partial.Err
 	}
-	if own, ok := b.reconciler.(port.Verifier); ok && err == nil {
-		return own.Verify(ctx, x.world, b.turns)
+	if b.reconciler.Verify != nil && err == nil {
+		return b.reconciler.Verify(ctx, x.world, b.turns)
 	}
 	return failed, err
 }
@@ -115,7 +115,7 @@ func (x *executor) applyTurns(ctx context.Context, b *batch) (failed int, err er
 func (x *executor) undoAttempt(ctx context.Context, turns []*port.Turn, failure error) error {
 	defer x.beginHostWrite()()
 	for _, t := range slices.Backward(turns) {
-		if err := reconcilers.OfStep(t.Step).Undo(ctx, x.world, x.store, t.Step); err != nil && !port.IsGone(err) {
+		if err := plan.TypeOfStep(t.Step).Undo(ctx, x.world, x.store, t.Step); err != nil && !port.IsGone(err) {
 			return &attemptUndoError{t.Step, err, failure}
 		}
 	}
@@ -163,7 +163,7 @@ func (x *executor) reportApplied(leaf string, turns []*port.Turn) {
 	for _, t := range turns {
 		if left := plan.RemainingOf(t); left != nil {
 			left.Name, left.Reason = x.world.Host.Secrets.Redact(left.Name), x.world.Host.Secrets.Redact(left.Reason)
-			byProduct := *reconcilers.TellByProduct(t)
+			byProduct := *plan.TellByProduct(t)
 			byProduct.Obstacle = x.world.Host.Secrets.Redact(byProduct.Obstacle)
 			x.report.byProducts[*left] = byProduct
 			x.report.Remains = append(x.report.Remains, *left)
@@ -190,10 +190,10 @@ func (x *executor) reportApplied(leaf string, turns []*port.Turn) {
 				x.report.isData[remains] = slices.Contains(t.KeptData, left)
 			}
 		}
-		for _, part := range reconcilers.PartsOf(t.Step) {
+		for _, part := range upgrade.PartsOf(t.Step) {
 			x.report.setGlyphOutcome(leaf, part, Applied)
 			ev := Event{Type: "enacted", Leaf: leaf, Key: string(part.Key), Op: string(part.Op), Unchanged: !part.Changed}
-			ev.Description = reconcilers.Description(part.New)
+			ev.Description = port.DescriptionOf(part.New)
 			if g := x.report.glyph(leaf, part.Key); g != nil {
 				left, isPath := host.NodeIn(t.Leaves)
 				wentWithPackage := t.LastWave && isPath && left.Type == host.Absent
@@ -250,7 +250,7 @@ func (x *executor) prepareBatch(ctx context.Context, b *batch) error {
 	if i := slices.IndexFunc(steps, func(s *state.Step) bool { return len(s.Glyphs) > 0 }); i >= 0 {
 		ev.Key, ev.Op = string(steps[i].Glyphs[0].Key), string(steps[i].Glyphs[0].Op)
 		if turns[i].Acts {
-			ev.Description = reconcilers.Description(steps[i].Glyphs[0].New)
+			ev.Description = port.DescriptionOf(steps[i].Glyphs[0].New)
 		}
 	}
 	x.events.emit(ev)
@@ -331,7 +331,7 @@ func (x *executor) replanBatch(ctx context.Context, b *batch) ([]*port.Turn, err
 		if err := checkApproved(t); err != nil {
 			return turns, err
 		}
-		if err := reconcilers.NoteDependents(ctx, x.world, t); err != nil {
+		if err := dependents().NoteDependents(ctx, x.world, t); err != nil {
 			return turns, &stepError{keyOfTurn(t), err}
 		}
 	}
@@ -349,7 +349,7 @@ func isDeferred(t *port.Turn) bool { return t.Deferred != nil }
 func (x *executor) replanTurn(ctx context.Context, b *batch, planned *port.Turn) (*port.Turn, error) {
 	if planned.ByProduct() { // reuse the planned turn: the reconciler checks a by-product while removing it
 		planned.Step.Leaf = b.leaf
-		if err := b.reconciler.Prepare(x.world, planned); err != nil {
+		if err := b.reconciler.Prepare(ctx, x.world, planned); err != nil {
 			return nil, err
 		}
 		return planned, nil
@@ -365,7 +365,7 @@ func (x *executor) replanTurn(ctx context.Context, b *batch, planned *port.Turn)
 	// This turn reruns a command glyph whose undo failed. Simulate that undo, as the plan did, so that leftovers of the
 	// earlier execution do not satisfy the command's guards.
 	if s := x.undoReplacedBy(planned); s != nil {
-		if err := b.reconciler.Foresee(x.world, s); err != nil {
+		if err := b.reconciler.Foresee(ctx, x.world, s); err != nil {
 			return nil, err
 		}
 	}
@@ -374,7 +374,7 @@ func (x *executor) replanTurn(ctx context.Context, b *batch, planned *port.Turn)
 		return t, err
 	}
 	if t == planned { // the reconciler found the planned turn still valid
-		return t, b.reconciler.Prepare(x.world, t)
+		return t, b.reconciler.Prepare(ctx, x.world, t)
 	}
 	if r.Shares {
 		x.changes.latestTurns[name] = t
@@ -386,7 +386,7 @@ func (x *executor) replanTurn(ctx context.Context, b *batch, planned *port.Turn)
 	if !isSubstitute && x.changes.changedExternally(x.plan, planned, t) {
 		return t, fmt.Errorf("apply %s: %w", keyOfTurn(planned), replace.ErrMoved)
 	}
-	return t, b.reconciler.Prepare(x.world, t)
+	return t, b.reconciler.Prepare(ctx, x.world, t)
 }
 
 // isPlannedElsewhere reports whether golem has undone a leaf or a command, and each result of a recomputed batch appears in

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/reconcilers/verify/checks"
 )
@@ -149,7 +148,7 @@ func (x *executor) passesSoon(ctx context.Context, c plan.Check) bool {
 	}
 	grace := min(x.world.UpTime*2/3, longestGrace)
 	for pause := firstPause; err != nil && x.record.now().Sub(x.watch.lastStart)+pause <= grace; pause *= 2 {
-		isUnitDown := reconcilers.Services.Look(ctx, x.world, x.world.Started.Units)[0].Err != nil
+		isUnitDown := lookAtUnits(ctx, x.world, x.world.Started.Units)[0].Err != nil
 		if isUnitDown || x.scheduler.sleep(ctx, pause) != nil {
 			break
 		}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"golem/reconcilers"
+	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/triggers"
@@ -18,7 +18,7 @@ import (
 
 // commandFor returns the command that restores the data from before the first attempts of some checkpoints. It names their
 // leaves if a rollback of the whole scroll would take other releases along.
-func (h checkpointHistory) commandFor(of []*reconcilers.Checkpoint) string {
+func (h checkpointHistory) commandFor(of []*checkpoint.Checkpoint) string {
 	h = h.limitedTo()
 	first := h.firstRevision(of)
 	if !h.canGoBackAlone(of, first) {
@@ -47,7 +47,7 @@ func (h checkpointHistory) commandFrom(revision int) string {
 // canGoBackAlone reports whether --target with the leaves of some checkpoints works, and differs from a whole rollback to the
 // state before a revision: by the data of other leaves, or by their later releases. In doubt it reports false, since a whole
 // rollback always works.
-func (h checkpointHistory) canGoBackAlone(of []*reconcilers.Checkpoint, first int) bool {
+func (h checkpointHistory) canGoBackAlone(of []*checkpoint.Checkpoint, first int) bool {
 	alone := h.limitedTo(leavesOf(of)...)
 	isOther := func(leaf string) bool { return !alone.selects(leaf) }
 	changesOther := func(rev *state.Revision) bool {
@@ -58,16 +58,16 @@ func (h checkpointHistory) canGoBackAlone(of []*reconcilers.Checkpoint, first in
 		leaves, err := h.releasedLeaves(rev)
 		return err == nil && slices.ContainsFunc(leaves, isOther)
 	}
-	beginsLater := func(c *reconcilers.Checkpoint) bool { return h.firstRevision(h.limitedTo(c.Leaf).selected(of)) > first }
-	isTied := func(c *reconcilers.Checkpoint) bool {
-		return h.hasCodeElsewhere(c) || h.limitedTo(c.Leaf).refuseSharedData([]*reconcilers.Checkpoint{c}) != nil
+	beginsLater := func(c *checkpoint.Checkpoint) bool { return h.firstRevision(h.limitedTo(c.Leaf).selected(of)) > first }
+	isTied := func(c *checkpoint.Checkpoint) bool {
+		return h.hasCodeElsewhere(c) || h.limitedTo(c.Leaf).refuseSharedData([]*checkpoint.Checkpoint{c}) != nil
 	}
 	hasOtherData := slices.ContainsFunc(leavesOf(h.data.TakenBy(first)), isOther) || slices.ContainsFunc(of, beginsLater)
 	return (hasOtherData || slices.ContainsFunc(h.all, changesOther)) && !slices.ContainsFunc(of, isTied)
 }
 
 // hasCodeElsewhere reports whether a glyph of another leaf triggers a checkpoint's migration. It also does so in doubt.
-func (h checkpointHistory) hasCodeElsewhere(c *reconcilers.Checkpoint) bool {
+func (h checkpointHistory) hasCodeElsewhere(c *checkpoint.Checkpoint) bool {
 	rev, err := h.Revision(h.lineage, h.data.CodeOf(c))
 	if err != nil {
 		return true
@@ -85,7 +85,7 @@ func (h checkpointHistory) hasCodeElsewhere(c *reconcilers.Checkpoint) bool {
 }
 
 // describeWayBack returns a sentence with the result of commandFor, or "" for no checkpoints.
-func (h checkpointHistory) describeWayBack(of []*reconcilers.Checkpoint) string {
+func (h checkpointHistory) describeWayBack(of []*checkpoint.Checkpoint) string {
 	if len(of) == 0 {
 		return ""
 	}
@@ -93,7 +93,7 @@ func (h checkpointHistory) describeWayBack(of []*reconcilers.Checkpoint) string 
 		"To restore the earlier code with its data, run: %s", listKeysOf(of), h.commandFor(of))
 }
 
-func listKeysOf(all []*reconcilers.Checkpoint) string {
+func listKeysOf(all []*checkpoint.Checkpoint) string {
 	var keys []string
 	for _, c := range all {
 		keys = append(keys, string(c.Key))
@@ -103,7 +103,7 @@ func listKeysOf(all []*reconcilers.Checkpoint) string {
 }
 
 // openAttempts returns the newest checkpoint of each open row of attempts, unless its leaf has had a successful release since.
-func (h checkpointHistory) openAttempts() (open []*reconcilers.Checkpoint, _ error) {
+func (h checkpointHistory) openAttempts() (open []*checkpoint.Checkpoint, _ error) {
 	for _, row := range h.data.OpenRows() {
 		last := row[len(row)-1]
 		revision, err := h.limitedTo(last.Leaf).newestRelease()
@@ -136,7 +136,7 @@ func FindWayBack(on *host.Host, journal checkpointReader, lineage string) (keys,
 func (r *Report) addWayBack(h checkpointHistory) {
 	own := slices.DeleteFunc(h.takenBy(r.Plan.Revision+1), h.hasSucceeded)
 	if r.Plan.Back != 0 {
-		isLeftOut := func(c *reconcilers.Checkpoint) bool { return r.Plan.LeftOut != nil && r.leafByPath[c.Leaf] == nil }
+		isLeftOut := func(c *checkpoint.Checkpoint) bool { return r.Plan.LeftOut != nil && r.leafByPath[c.Leaf] == nil }
 		own = slices.DeleteFunc(h.takenAfter(r.Plan.Back, r.Plan.Revision), isLeftOut)
 	}
 	if len(own) == 0 {
@@ -160,10 +160,10 @@ func (rc *recoverer) wayBackAfter(lineage string, revision int) string {
 }
 
 // otherUpdates returns the oldest checkpoint of each glyph whose later update a move undoes without the data.
-func (h checkpointHistory) otherUpdates(m *reconcilers.DataMove) []*reconcilers.Checkpoint {
+func (h checkpointHistory) otherUpdates(m *checkpoint.Move) []*checkpoint.Checkpoint {
 	seen := slices.Clone(m.Sources)
 	for _, c := range h.takenAfter(m.Code, h.newest()) {
-		if !slices.ContainsFunc(seen, func(other *reconcilers.Checkpoint) bool { return other.Key == c.Key }) {
+		if !slices.ContainsFunc(seen, func(other *checkpoint.Checkpoint) bool { return other.Key == c.Key }) {
 			seen = append(seen, c)
 		}
 	}
@@ -171,7 +171,7 @@ func (h checkpointHistory) otherUpdates(m *reconcilers.DataMove) []*reconcilers.
 }
 
 // describeOtherUpdates returns a sentence for each of otherUpdates, newest first.
-func (h checkpointHistory) describeOtherUpdates(m *reconcilers.DataMove) (sentences []string) {
+func (h checkpointHistory) describeOtherUpdates(m *checkpoint.Move) (sentences []string) {
 	for _, c := range slices.Backward(h.otherUpdates(m)) {
 		selection := h
 		if len(h.targets) > 0 {
@@ -184,7 +184,7 @@ func (h checkpointHistory) describeOtherUpdates(m *reconcilers.DataMove) (senten
 }
 
 // suggestTarget returns a sentence about --target for a move of the whole scroll that takes several leaves along, or nothing.
-func (h checkpointHistory) suggestTarget(m *reconcilers.DataMove) []string {
+func (h checkpointHistory) suggestTarget(m *checkpoint.Move) []string {
 	first := m.Sources[0]
 	if len(h.targets) > 0 || !h.data.IsKnown(first) || !h.canGoBackAlone(m.Sources[:1], first.Revision) {
 		return nil

@@ -8,10 +8,11 @@ import (
 	"time"
 
 	"golem/plan"
-	"golem/reconcilers"
+	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/data/history"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/upgrade"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -34,7 +35,7 @@ type checkpointReader interface {
 
 // readCheckpointHistory reads no revisions for a scroll without checkpoints.
 func readCheckpointHistory(journal checkpointReader, on *host.Host, lineage string) (checkpointHistory, error) {
-	all, err := history.ReadAll(journal, reconcilers.CheckpointsOn(on))
+	all, err := history.ReadAll(journal, checkpoint.StoreOn(on))
 	data := history.Find(all, lineage)
 	h := checkpointHistory{revisionList: revisionList{journal, data.Revisions}, journal: journal, data: data, lineage: lineage}
 	h.upgrades = history.Find(all, port.UpgradeLineage)
@@ -62,29 +63,29 @@ func (h checkpointHistory) selects(leaf string) bool {
 }
 
 // selected returns those of some checkpoints whose leaves the rollback includes.
-func (h checkpointHistory) selected(all []*reconcilers.Checkpoint) []*reconcilers.Checkpoint {
-	return slices.DeleteFunc(slices.Clone(all), func(c *reconcilers.Checkpoint) bool { return !h.selects(c.Leaf) })
+func (h checkpointHistory) selected(all []*checkpoint.Checkpoint) []*checkpoint.Checkpoint {
+	return slices.DeleteFunc(slices.Clone(all), func(c *checkpoint.Checkpoint) bool { return !h.selects(c.Leaf) })
 }
 
-func (h checkpointHistory) takenBy(revision int) []*reconcilers.Checkpoint {
+func (h checkpointHistory) takenBy(revision int) []*checkpoint.Checkpoint {
 	return h.selected(h.data.TakenBy(revision))
 }
 
-func (h checkpointHistory) hasSucceeded(c *reconcilers.Checkpoint) bool {
+func (h checkpointHistory) hasSucceeded(c *checkpoint.Checkpoint) bool {
 	return h.data.HasSucceeded(c)
 }
 
 // takenAfter returns the checkpoints of the releases that a rollback from one revision to an earlier one undoes, unless
 // their data is restored already.
-func (h checkpointHistory) takenAfter(earlier, from int) []*reconcilers.Checkpoint {
-	return h.selected(h.data.Matching(func(c *reconcilers.Checkpoint) bool {
+func (h checkpointHistory) takenAfter(earlier, from int) []*checkpoint.Checkpoint {
+	return h.selected(h.data.Matching(func(c *checkpoint.Checkpoint) bool {
 		isOfUndoneRelease := !c.IsDisplaced && c.Revision > earlier && c.Revision <= from
 		return isOfUndoneRelease && h.data.IsKnown(c) && h.data.LastRestore(c.Key, h.newest()+1) < c.Revision
 	}))
 }
 
 // firstRevision returns the revision of the earliest first attempt of some checkpoints.
-func (h checkpointHistory) firstRevision(of []*reconcilers.Checkpoint) int {
+func (h checkpointHistory) firstRevision(of []*checkpoint.Checkpoint) int {
 	first := of[0].Revision
 	for _, c := range of {
 		first = min(first, h.data.FirstAttempt(c).Revision)
@@ -116,7 +117,7 @@ func (h checkpointHistory) releasedLeaves(rev *state.Revision) (leaves []string,
 		return nil, err
 	}
 	for _, s := range steps {
-		if upgrade := reconcilers.UpgradeOf(s); upgrade != nil && !upgrade.Back {
+		if upgrade := upgrade.RecordIn(s); upgrade != nil && !upgrade.Back {
 			leaves = append(leaves, s.Leaf)
 		}
 		for _, g := range s.Glyphs {
@@ -133,7 +134,7 @@ func (h checkpointHistory) releasedLeaves(rev *state.Revision) (leaves []string,
 }
 
 // isRestored reports whether a checkpoint was restored, and neither a release nor a rollback of its leaf has come since.
-func (h checkpointHistory) isRestored(c *reconcilers.Checkpoint) (bool, error) {
+func (h checkpointHistory) isRestored(c *checkpoint.Checkpoint) (bool, error) {
 	by := h.data.RestoredLastBy(c)
 	for _, rev := range h.all {
 		if by == 0 || rev.Number <= by {
@@ -149,12 +150,12 @@ func (h checkpointHistory) isRestored(c *reconcilers.Checkpoint) (bool, error) {
 }
 
 // choose returns the checkpoints that a rollback restores. If all are in place already, it returns those, and isDone.
-func (h checkpointHistory) choose(back Back) (sources []*reconcilers.Checkpoint, isDone bool, err error) {
+func (h checkpointHistory) choose(back Back) (sources []*checkpoint.Checkpoint, isDone bool, err error) {
 	all, err := h.findSources(back)
 	if err != nil {
 		return nil, false, h.suggestUpgradeRollback(err)
 	}
-	var restored []*reconcilers.Checkpoint
+	var restored []*checkpoint.Checkpoint
 	for _, c := range all {
 		first := c
 		if !back.namesCheckpoint() {
@@ -183,7 +184,7 @@ func (h checkpointHistory) choose(back Back) (sources []*reconcilers.Checkpoint,
 }
 
 // findRestored returns the checkpoint from first to last of one glyph whose data is in place, or nil.
-func (h checkpointHistory) findRestored(first, last *reconcilers.Checkpoint) (*reconcilers.Checkpoint, error) {
+func (h checkpointHistory) findRestored(first, last *checkpoint.Checkpoint) (*checkpoint.Checkpoint, error) {
 	all := h.data.Checkpoints
 	for _, c := range all[slices.Index(all, first) : slices.Index(all, last)+1] {
 		if c != last && (c.Key != last.Key || c.IsDisplaced) {
@@ -197,7 +198,7 @@ func (h checkpointHistory) findRestored(first, last *reconcilers.Checkpoint) (*r
 }
 
 // findSources returns the selected checkpoints that --data-from names, or else those of the newest release.
-func (h checkpointHistory) findSources(back Back) ([]*reconcilers.Checkpoint, error) {
+func (h checkpointHistory) findSources(back Back) ([]*checkpoint.Checkpoint, error) {
 	if len(h.data.Checkpoints) == 0 {
 		return nil, &NoTargetError{h.lineage, "it has no checkpoint", h.limitedTo().command() + " restores the code alone; the argument checkpoint makes a copy at each update"}
 	}
@@ -227,7 +228,7 @@ func (h checkpointHistory) findSources(back Back) ([]*reconcilers.Checkpoint, er
 }
 
 // targetWithout returns the first value of --target that selects none of some checkpoints, or "".
-func (h checkpointHistory) targetWithout(all []*reconcilers.Checkpoint) string {
+func (h checkpointHistory) targetWithout(all []*checkpoint.Checkpoint) string {
 	for _, target := range h.targets {
 		if len(h.limitedTo(target).selected(all)) == 0 {
 			return host.CommandText([]string{"--target", target})
@@ -244,7 +245,7 @@ func (h checkpointHistory) noCheckpointError(target string) error {
 }
 
 // leavesOf returns the sorted leaves of some checkpoints.
-func leavesOf(all []*reconcilers.Checkpoint) (leaves []string) {
+func leavesOf(all []*checkpoint.Checkpoint) (leaves []string) {
 	for _, c := range all {
 		leaves = append(leaves, c.Leaf)
 	}
@@ -252,7 +253,7 @@ func leavesOf(all []*reconcilers.Checkpoint) (leaves []string) {
 }
 
 // refuseSharedData fails if a leaf that --target leaves out uses data of some checkpoints. Its code would be too new for that data.
-func (h checkpointHistory) refuseSharedData(sources []*reconcilers.Checkpoint) error {
+func (h checkpointHistory) refuseSharedData(sources []*checkpoint.Checkpoint) error {
 	if len(h.targets) == 0 {
 		return nil
 	}
@@ -304,10 +305,10 @@ func (h checkpointHistory) listChoices(why string) error {
 
 // flagsFor returns the flags that choose a checkpoint. They name its leaf if later releases have changed other leaves, which a
 // whole rollback would undo, too.
-func (h checkpointHistory) flagsFor(c *reconcilers.Checkpoint) string {
+func (h checkpointHistory) flagsFor(c *checkpoint.Checkpoint) string {
 	flags := []string{"--data-from", h.data.NameOf(c)}
 	isRelease := h.lineage != port.UpgradeLineage && !c.IsDisplaced && h.data.IsKnown(c)
-	if isRelease && len(h.targets) == 0 && h.canGoBackAlone([]*reconcilers.Checkpoint{c}, c.Revision) {
+	if isRelease && len(h.targets) == 0 && h.canGoBackAlone([]*checkpoint.Checkpoint{c}, c.Revision) {
 		flags = append(flags, "--target", c.Leaf)
 	}
 	return host.CommandText(flags)

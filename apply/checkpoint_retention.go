@@ -3,7 +3,7 @@ package apply
 import (
 	"errors"
 
-	"golem/reconcilers"
+	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/data/history"
 	"golem/reconcilers/port"
 )
@@ -18,7 +18,7 @@ func (e *engine) sweeper() checkpointSweeper { return checkpointSweeper{&e.Optio
 
 // sweep calls remove with the extra checkpoints as they are now.
 func (s checkpointSweeper) sweep(remove func(*history.Retention) error) {
-	r, err := history.ReadRetention(s.Journal, reconcilers.CheckpointsOn(s.Host))
+	r, err := history.ReadRetention(s.Journal, checkpoint.StoreOn(s.Host))
 	if err == nil {
 		err = remove(r)
 	}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"golem/reconcilers"
+	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/port"
 )
 
@@ -15,20 +15,20 @@ const upgradeRollback = "golem rollback --upgrade --data"
 
 // upgradesSince returns the checkpoints of the upgrades that came after a scroll's checkpoint, and whose data is not restored.
 // Pass nil for all such upgrades.
-func (h checkpointHistory) upgradesSince(since *reconcilers.Checkpoint) []*reconcilers.Checkpoint {
+func (h checkpointHistory) upgradesSince(since *checkpoint.Checkpoint) []*checkpoint.Checkpoint {
 	if h.lineage == port.UpgradeLineage {
 		return nil
 	}
-	return h.upgrades.Matching(func(c *reconcilers.Checkpoint) bool {
+	return h.upgrades.Matching(func(c *checkpoint.Checkpoint) bool {
 		isLater := since == nil || c.TakenAt.After(since.TakenAt)
 		return isLater && !c.IsDisplaced && h.upgrades.RestoredLastBy(c) == 0
 	})
 }
 
 // skippedUpgrade returns the checkpoint of the newest upgrade that has changed a source's package since, or nil.
-func (h checkpointHistory) skippedUpgrade(sources []*reconcilers.Checkpoint) *reconcilers.Checkpoint {
+func (h checkpointHistory) skippedUpgrade(sources []*checkpoint.Checkpoint) *checkpoint.Checkpoint {
 	for _, c := range slices.Backward(h.upgradesSince(sources[0])) {
-		if slices.ContainsFunc(sources, func(source *reconcilers.Checkpoint) bool { return source.Key == c.Key }) {
+		if slices.ContainsFunc(sources, func(source *checkpoint.Checkpoint) bool { return source.Key == c.Key }) {
 			return c
 		}
 	}
@@ -36,7 +36,7 @@ func (h checkpointHistory) skippedUpgrade(sources []*reconcilers.Checkpoint) *re
 }
 
 // refuseSkippedUpgrade fails if a plain --data would go back past an upgrade, which the user has probably meant.
-func (h checkpointHistory) refuseSkippedUpgrade(sources []*reconcilers.Checkpoint) error {
+func (h checkpointHistory) refuseSkippedUpgrade(sources []*checkpoint.Checkpoint) error {
 	c := h.skippedUpgrade(sources)
 	if c == nil {
 		return nil
@@ -49,7 +49,7 @@ func (h checkpointHistory) refuseSkippedUpgrade(sources []*reconcilers.Checkpoin
 }
 
 // describeLaterUpgrade returns a sentence on an upgrade with a checkpoint that came after a move's sources, or nothing.
-func (h checkpointHistory) describeLaterUpgrade(sources []*reconcilers.Checkpoint) []string {
+func (h checkpointHistory) describeLaterUpgrade(sources []*checkpoint.Checkpoint) []string {
 	if c := h.skippedUpgrade(sources); c != nil {
 		return []string{fmt.Sprintf("This rollback also undoes the upgrade of %s from %s. To undo only that upgrade, run instead: %s", c.Key, c.Version, upgradeRollback)}
 	}

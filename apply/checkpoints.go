@@ -7,7 +7,8 @@ import (
 	"slices"
 
 	"golem/plan"
-	"golem/reconcilers"
+	"golem/reconcilers/backup"
+	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -18,14 +19,14 @@ import (
 type checkpointTaker struct {
 	x      *executor
 	scroll *scrolls.Scroll
-	store  reconcilers.CheckpointStore
-	taken  []*reconcilers.Checkpoint
+	store  checkpoint.Store
+	taken  []*checkpoint.Checkpoint
 	// isUnused has the packages whose latest download has failed, so that their checkpoints precede no migration.
 	isUnused map[scrolls.Key]bool
 }
 
 func (ct *checkpointTaker) has(key scrolls.Key) bool {
-	return slices.ContainsFunc(ct.taken, func(c *reconcilers.Checkpoint) bool { return c.Key == key })
+	return slices.ContainsFunc(ct.taken, func(c *checkpoint.Checkpoint) bool { return c.Key == key })
 }
 
 // isMissingFor reports whether a glyph asks for a checkpoint, and has none of this run. ct may be nil.
@@ -50,7 +51,7 @@ func (ct *checkpointTaker) deleteUnused() (err error) {
 	if ct == nil {
 		return nil
 	}
-	ct.taken = slices.DeleteFunc(ct.taken, func(c *reconcilers.Checkpoint) bool {
+	ct.taken = slices.DeleteFunc(ct.taken, func(c *checkpoint.Checkpoint) bool {
 		if ct.isUnused[c.Key] {
 			err = errors.Join(err, ct.store.Delete(c))
 		}
@@ -69,7 +70,7 @@ func (ct *checkpointTaker) take(ctx context.Context, set port.DataSet) error {
 		return &journalError{err}
 	}
 	leaf := x.retrier.leaf
-	set.Services = slices.Concat(set.Services, reconcilers.ServicesFor(set.Key, plan.GlyphsOfLeaf(ct.scroll, leaf)))
+	set.Services = slices.Concat(set.Services, checkpoint.ServicesFor(set.Key, plan.GlyphsOfLeaf(ct.scroll, leaf)))
 	x.changes.recordProgram()
 	defer x.beginHostWrite()()
 	c, notes, err := ct.copyData(ctx, set)
@@ -86,7 +87,7 @@ func (ct *checkpointTaker) take(ctx context.Context, set port.DataSet) error {
 	return nil
 }
 
-func (ct *checkpointTaker) copyData(ctx context.Context, set port.DataSet) (c *reconcilers.Checkpoint, notes []string, err error) {
+func (ct *checkpointTaker) copyData(ctx context.Context, set port.DataSet) (c *checkpoint.Checkpoint, notes []string, err error) {
 	x := ct.x
 	if c, err = ct.store.Survey(ctx, set); err != nil {
 		return nil, nil, err
@@ -122,7 +123,7 @@ func (x *executor) takeCheckpointsBefore(ctx context.Context, turns []*port.Turn
 		return nil
 	}
 	for _, t := range turns {
-		set, mayMigrate, err := reconcilers.DataOf(ctx, x.world, t)
+		set, mayMigrate, err := plan.DataOf(ctx, x.world, t)
 		if err == nil && mayMigrate && !set.IsTakenInStep {
 			err = x.world.Checkpoint(ctx, set)
 		}
@@ -176,7 +177,7 @@ func (e *engine) useCheckpoints(x *executor) error {
 	}
 	x.retrier.makeRoom = e.sweeper().makeRoomAfter
 	if e.Back == nil && e.Scroll != nil {
-		x.checkpoints = &checkpointTaker{x: x, scroll: e.Scroll, store: reconcilers.CheckpointsIn(x.world), isUnused: map[scrolls.Key]bool{}}
+		x.checkpoints = &checkpointTaker{x: x, scroll: e.Scroll, store: backup.Checkpoints(x.world), isUnused: map[scrolls.Key]bool{}}
 		x.world.Checkpoint = x.checkpoints.take
 	}
 	return nil
@@ -198,10 +199,10 @@ func (e *engine) reviewCheckpoints() {
 
 // cleanUpCheckpoints deletes the unfinished copies of a killed run, and starts the services that it had stopped for them.
 func (rc *recoverer) cleanUpCheckpoints(ctx context.Context) error {
-	if store := reconcilers.CheckpointsOn(rc.host); !store.HasPending() {
+	if store := checkpoint.StoreOn(rc.host); !store.HasPending() {
 		return store.CleanUp(ctx)
 	}
-	if err := withCheckpoints(rc.journal, rc.host, func(store reconcilers.CheckpointStore) error { return store.CleanUp(ctx) }); err != nil {
+	if err := withCheckpoints(rc.journal, rc.host, func(store checkpoint.Store) error { return store.CleanUp(ctx) }); err != nil {
 		return &TouchedError{fmt.Errorf("start the services after an interrupted checkpoint: %w", err)}
 	}
 	return nil
@@ -209,7 +210,7 @@ func (rc *recoverer) cleanUpCheckpoints(ctx context.Context) error {
 
 // isMovingData reports whether a killed rollback has left its move unfinished.
 func (rc *recoverer) isMovingData() bool {
-	m, err := reconcilers.CheckpointsOn(rc.host).PendingMove()
+	m, err := checkpoint.StoreOn(rc.host).PendingMove()
 	return m != nil || err != nil // finishMove reports the error
 }
 
@@ -220,15 +221,15 @@ func (rc *recoverer) lacksCheckpoint(snap *state.Snapshot, t plan.Trigger) (bool
 	if !isMigration || run.GoesBack() {
 		return false, nil
 	}
-	all, err := reconcilers.CheckpointsOn(rc.host).List()
-	isOwn := func(c *reconcilers.Checkpoint) bool {
+	all, err := checkpoint.StoreOn(rc.host).List()
+	isOwn := func(c *checkpoint.Checkpoint) bool {
 		return c.Key == t.Glyph.Key && c.Revision == snap.Revision(run.Lineage)+1
 	}
 	return !slices.ContainsFunc(all, isOwn), err
 }
 
 // withCheckpoints calls use with a store that can start services, outside a plan.
-func withCheckpoints(j *state.Journal, h *host.Host, use func(reconcilers.CheckpointStore) error) error {
+func withCheckpoints(j *state.Journal, h *host.Host, use func(checkpoint.Store) error) error {
 	snap, err := j.Snapshot()
 	if err != nil {
 		return err
@@ -236,5 +237,5 @@ func withCheckpoints(j *state.Journal, h *host.Host, use func(reconcilers.Checkp
 	w := port.NewWorld(h, j)
 	defer w.Close()
 	w.SetRecords(snap.Records)
-	return use(reconcilers.CheckpointsIn(w))
+	return use(backup.Checkpoints(w))
 }

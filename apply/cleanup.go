@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -26,7 +25,7 @@ func (x *executor) runCleanup(ctx context.Context) error {
 	turns := slices.DeleteFunc(slices.Clone(x.plan.Wave), func(t *port.Turn) bool {
 		return t.ByProduct() || x.paths.isNeeded(port.ResourceName(t.Sort, t.Resource))
 	})
-	swept, err := reconcilers.Sweep(ctx, x.world)
+	swept, err := plan.Sweep(ctx, x.world)
 	if ctx.Err() != nil {
 		return nil // interrupted: commit this run, and leave the cleanup to the next run
 	}
@@ -45,7 +44,7 @@ func (x *executor) runCleanup(ctx context.Context) error {
 	if len(turns) == 0 {
 		return nil
 	}
-	reconcilers.SortWave(turns)
+	plan.SortWave(turns)
 	return x.runLeaf(ctx, x.postponeRemovals(&plan.Leaf{Path: plan.WaveLeaf, Policy: x.plan.PolicyAt(""), Turns: turns}), true)
 }
 
@@ -77,11 +76,11 @@ func (n *neededPaths) collectManaged() {
 		if isRemoved[name] {
 			continue
 		}
-		if slices.ContainsFunc(r.Layers, func(l state.Layer) bool { return reconcilers.NeedsPlace(l.Glyph) }) {
+		if slices.ContainsFunc(r.Layers, func(l state.Layer) bool { return port.NeedsPlace(l.Glyph) }) {
 			n.managed = append(n.managed, port.ResourceName(r.Sort, r.Resource))
 		}
 		for _, layer := range r.Layers {
-			n.managed = append(n.managed, reconcilers.Keeps(n.world, r.Resource, layer.Glyph)...)
+			n.managed = append(n.managed, port.KeptPaths(n.world, r.Resource, layer.Glyph)...)
 		}
 	}
 	slices.Sort(n.managed)
@@ -96,7 +95,7 @@ func (n *neededPaths) keep(turns []*port.Turn) {
 		}
 		n.remaining = append(n.remaining, port.ResourceName(t.Sort, t.Resource))
 		for _, layer := range record.Layers {
-			n.remaining = append(n.remaining, reconcilers.Keeps(n.world, record.Resource, layer.Glyph)...)
+			n.remaining = append(n.remaining, port.KeptPaths(n.world, record.Resource, layer.Glyph)...)
 		}
 	}
 }
@@ -147,7 +146,7 @@ func (x *executor) lastCommandNotUndone() (last scrolls.Key) {
 	consider := func(key scrolls.Key, g *scrolls.Glyph, sort, resource string) {
 		record := x.world.Records[host.RecordKey(sort, resource)]
 		inForce := record != nil && slices.ContainsFunc(record.Layers, func(l state.Layer) bool { return l.Key == key })
-		if inForce && reconcilers.UndoNeeds(g) && x.plan.Behind(key, last) {
+		if inForce && port.UndoNeeds(g) && x.plan.Behind(key, last) {
 			last = key
 		}
 	}
@@ -179,7 +178,7 @@ func (x *executor) lastCommandNotUndone() (last scrolls.Key) {
 // undoNeedsEarlierGlyphs reports whether a turn removes a glyph whose undo may depend on the glyphs declared before it.
 func undoNeedsEarlierGlyphs(t *port.Turn) bool {
 	for _, g := range t.Drop {
-		if reconcilers.UndoNeeds(g) {
+		if port.UndoNeeds(g) {
 			return true
 		}
 	}

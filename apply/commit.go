@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"golem/reconcilers"
+	"golem/reconcilers/port"
 	"golem/reconcilers/system/facts"
 	"golem/scrolls"
 	"golem/state"
@@ -217,7 +217,7 @@ func expandSharedKeys(applied []state.InForce) []state.InForce {
 // Each command then follows the glyphs that it may need. A partial run can interleave the keys of different leaves, but
 // a rollback applies whole leaves.
 func sortLeaves(leaves []state.Declared, keys []scrolls.Key) {
-	if !slices.ContainsFunc(leaves, func(d state.Declared) bool { return slices.ContainsFunc(d.Glyphs, reconcilers.UndoNeeds) }) {
+	if !slices.ContainsFunc(leaves, func(d state.Declared) bool { return slices.ContainsFunc(d.Glyphs, port.UndoNeeds) }) {
 		return
 	}
 	places := make(map[scrolls.Key]int, len(keys))
@@ -227,7 +227,7 @@ func sortLeaves(leaves []state.Declared, keys []scrolls.Key) {
 	place := func(d state.Declared) int {
 		g := d.Glyphs[0]
 		for _, later := range d.Glyphs {
-			if reconcilers.UndoNeeds(later) {
+			if port.UndoNeeds(later) {
 				g = later
 			}
 		}

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/verify/checks"
@@ -266,7 +265,7 @@ func (e *engine) warnOfLastingCommands(ctx context.Context) {
 			if part.Old != nil || part.New == nil {
 				continue
 			}
-			if why := reconcilers.WhyRollbackLeaves(ctx, e.world, part.New, changes); why != "" {
+			if why := whyRollbackLeaves(ctx, e.world, part.New, changes); why != "" {
 				message := "--confirm-within cannot undo this command: " + e.Host.Secrets.Redact(why) + ". If it can lock you out, give it an `undo`."
 				e.plan.Warnings = append(e.plan.Warnings, plan.Warning{Leaf: t.Leaf, Key: string(part.Key), Argument: "undo", Message: message})
 			}

@@ -49,7 +49,7 @@
 // ordinary run, with a scroll that is rebuilt from an earlier revision (rollback.go). [ChooseRollback] (release.go)
 // chooses that revision, and a [Selection] narrows its choice.
 //
-// This package imports no kind of resource. It uses port.Reconciler and the optional interfaces in package port.
+// This package imports no kind of resource. It asks port.ResourceType.
 //
 // # Tests
 //

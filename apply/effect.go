@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/due"
+	"golem/reconcilers/verify/effect"
 	"golem/state"
 )
 
@@ -57,18 +57,18 @@ func (e *engine) reportEffects(ctx context.Context) {
 func (e *engine) reportLeftTriggers(ctx context.Context) {
 	r, queue := e.report, e.world.Due
 	for _, t := range e.plan.Triggers {
-		unit, id := reconcilers.Services.UnitOf(t.Sort, t.Resource), dueIDOf(t)
+		unit, id := port.UnitOf(t.Sort, t.Resource), dueIDOf(t)
 		isLeft := unit != "" && !t.Left && queue.Waits(id) && !r.hasSucceeded(t.Leaf)
-		if !isLeft || e.guard.requiresRollback() || slices.ContainsFunc(r.NotInEffect, func(n reconcilers.NotInEffect) bool { return n.Unit == unit }) {
+		if !isLeft || e.guard.requiresRollback() || slices.ContainsFunc(r.NotInEffect, func(n effect.Finding) bool { return n.Unit == unit }) {
 			continue
 		}
 		causes := queue.Unproven(id)
 		at := slices.IndexFunc(causes, func(c due.Cause) bool { return r.hasSucceeded(c.Leaf) })
-		if at < 0 || reconcilers.Services.Look(ctx, e.world, []port.StartedUnit{{Unit: unit, Restarts: math.MaxInt}})[0].Err != nil {
+		if at < 0 || lookAtUnits(ctx, e.world, []port.StartedUnit{{Unit: unit, Restarts: math.MaxInt}})[0].Err != nil {
 			continue
 		}
 		reason := fmt.Sprintf("%s was not %s, because the leaf with its trigger, %s, is not done. The next apply does that.", unit, pastTense[t.Action], t.Leaf)
-		r.NotInEffect = append(r.NotInEffect, reconcilers.NotInEffect{Key: r.secrets.Redact(causes[at].Key), Unit: unit, Reason: reason})
+		r.NotInEffect = append(r.NotInEffect, effect.Finding{Key: r.secrets.Redact(causes[at].Key), Unit: unit, Reason: reason})
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"golem/internal/pattern"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -201,7 +200,7 @@ func (e *undoError) Hint() string {
 
 // stepName returns the key of a step's glyph. For a resource that can hold several glyphs, it returns the resource.
 func stepName(s *state.Step) string {
-	if reconcilers.Shared(s.Sort) {
+	if port.TypeOf(s.Sort).IsShared {
 		return s.Resource
 	}
 	return string(keyOfStep(s))

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/due"
+	"golem/reconcilers/verify/effect"
 	"golem/scrolls"
 )
 
@@ -20,7 +20,7 @@ type executor struct {
 	report    *Report
 	events    *emitter
 	guard     *healthGuard
-	monitor   *reconcilers.Monitor
+	monitor   *effect.Monitor
 	store     *store
 	writer    *journalWriter
 	scheduler *scheduler

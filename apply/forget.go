@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -123,7 +122,7 @@ func byProductRemovals(snap *state.Snapshot, name scrolls.Key) []state.LedgerCha
 // namesResource reports whether name refers to a resource, as "resource" or as "kind:resource".
 func namesResource(sort, resource string, name scrolls.Key) bool {
 	kind, rest, _ := strings.Cut(string(name), ":")
-	isOfSort := reconcilers.KindOf(kind) != nil && reconcilers.KindOf(kind).Sort == sort
+	isOfSort := port.KindOf(kind) != nil && port.KindOf(kind).Sort == sort
 	return string(name) == resource || (rest == resource && isOfSort)
 }
 
@@ -139,7 +138,7 @@ func newestLineage(snap *state.Snapshot) string {
 // withImplied returns the managed glyphs that the given glyph implies, like a mount's fstab line, and then the glyph.
 func withImplied(snap *state.Snapshot, a state.Applied) []state.Applied {
 	var all []state.Applied
-	for _, key := range reconcilers.Brings(a.Glyph) {
+	for _, key := range port.BroughtKeys(a.Glyph) {
 		if with, ok := snap.InForce(key); ok && with.Lineage == a.Lineage {
 			all = append(all, with)
 		}
@@ -175,7 +174,7 @@ func forgetStep(a state.Applied, record *state.Record, foundOnly bool) (*state.S
 	}
 	after := *record
 	if foundOnly {
-		if reconcilers.Shared(a.Sort) {
+		if port.TypeOf(a.Sort).IsShared {
 			return nil, port.WithHint(
 				fmt.Sprintf("forget the original of %s: golem needs it to undo the edits there", a.Key),
 				fmt.Sprintf("to forget it completely, run: golem state forget %s", a.Key),
@@ -186,14 +185,14 @@ func forgetStep(a state.Applied, record *state.Record, foundOnly bool) (*state.S
 		return step, nil
 	}
 	step.Glyphs = []state.StepGlyph{{
-		Op: state.Remove, Key: a.Key, CID: reconcilers.CID(a.Glyph), Old: a.Glyph, New: withoutOwnShares(a), Leaf: a.Leaf,
+		Op: state.Remove, Key: a.Key, CID: port.CID(a.Glyph), Old: a.Glyph, New: withoutOwnShares(a), Leaf: a.Leaf,
 		Reason: "forgotten by golem state forget; left as it is",
 	}}
 	if a.Glyph.HasForeignShare() {
 		step.After = record
 		return step, nil
 	}
-	if reconcilers.FormOf(a.Glyph).IsBase() && len(record.Layers) > 1 {
+	if port.FormOf(a.Glyph).IsBase() && len(record.Layers) > 1 {
 		return nil, fmt.Errorf("forget %s: %s depends on it; forget that first", a.Key, record.Layers[len(record.Layers)-1].Key)
 	}
 	after.Layers = slices.DeleteFunc(slices.Clone(record.Layers), func(l state.Layer) bool { return l.Key == a.Key })

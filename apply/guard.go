@@ -10,7 +10,6 @@ import (
 
 	"golem/internal/lists"
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/reconcilers/verify/checks"
 	"golem/scrolls"
@@ -134,7 +133,7 @@ func (g *healthGuard) isLive(t plan.Trigger) bool {
 	if g.baseline == nil {
 		return false
 	}
-	unit := reconcilers.Services.UnitOf(t.Sort, t.Resource)
+	unit := port.UnitOf(t.Sort, t.Resource)
 	_, isActive := g.baseline.Before.BuiltIn.Units[unit]
 	return unit == "" || isActive
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -43,7 +42,7 @@ func pulledVersion(s *state.Step, g state.StepGlyph) (string, error) {
 	}
 	was, wasErr := storedImages(s.Sort, s.Inverse)
 	is, isErr := storedImages(s.Sort, s.After.After)
-	if err := cmp.Or(wasErr, isErr); err != nil || reconcilers.CID(g.Old) != reconcilers.CID(g.New) {
+	if err := cmp.Or(wasErr, isErr); err != nil || port.CID(g.Old) != port.CID(g.New) {
 		return "", err
 	}
 	if !maps.Equal(was, is) {

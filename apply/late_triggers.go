@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -145,7 +144,7 @@ func (x *executor) fireLate(ctx context.Context, t plan.Trigger, end func(error)
 // retryUnitRepairs tries once more to start the dependent units that were down before the run. If a unit stays down,
 // its leaf fails. The leaf keeps its changes, because the unit was already broken.
 func (x *executor) retryUnitRepairs(ctx context.Context) {
-	failed := reconcilers.FailedRepairs(x.world)
+	failed := dependents().FailedRepairs(x.world.Host)
 	for _, u := range slices.SortedFunc(maps.Keys(failed), func(a, b port.StartedUnit) int { return cmp.Compare(a.Unit, b.Unit) }) {
 		at := slices.IndexFunc(x.report.Leaves, func(l *LeafReport) bool { return l.byKey[u.Key] != nil })
 		if at < 0 {
@@ -158,7 +157,7 @@ func (x *executor) retryUnitRepairs(ctx context.Context) {
 		}
 		x.retrier.usePolicy(x.world, r.Leaf, x.plan.PolicyAt(r.Leaf))
 		done := x.beginHostWrite()
-		err := reconcilers.RepairAgain(ctx, x.world, u)
+		err := dependents().RepairAgain(ctx, x.world, u)
 		done()
 		if err == nil {
 			delete(failed, u)

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
+	"golem/reconcilers/upgrade"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -67,7 +67,7 @@ func (x *executor) writeLeaf(ctx context.Context, leaf *plan.Leaf) (run *leafRun
 		}
 		batch := x.nextBatch(rest)
 		rest = rest[len(batch):]
-		if !hasImages && reconcilers.NeedsImagesAhead(batch[0]) {
+		if !hasImages && needsImagesAhead(batch[0]) {
 			if err := x.ensureBegun(); err != nil {
 				return nil, err
 			}
@@ -156,7 +156,7 @@ func (x *executor) pullAhead(ctx context.Context, leaf string, current *port.Tur
 		}
 		key := keyOfTurn(later)
 		end := x.events.beginActivity(Activity{Leaf: leaf, Key: key})
-		err := x.retry(ctx, leaf, key, func() error { return reconcilers.PullAhead(ctx, x.world, current, later) })
+		err := x.retry(ctx, leaf, key, func() error { return port.TypeOf(current.Sort).Images.PullAhead(ctx, x.world, current, later) })
 		if end(); err != nil {
 			return &stepError{key, err}
 		}
@@ -261,7 +261,7 @@ func countGlyphs(turns []*port.Turn) int {
 	n := 0
 	for _, t := range turns {
 		if t.Step != nil {
-			n += len(reconcilers.PartsOf(t.Step))
+			n += len(upgrade.PartsOf(t.Step))
 		}
 	}
 	return n
@@ -309,7 +309,7 @@ func (x *executor) endLeaf(leaf string, outcome state.Outcome) {
 func (x *executor) journalOrder(tx *state.Tx, done []*state.Step) error {
 	for _, s := range done {
 		for _, part := range s.Glyphs {
-			if part.New != nil && reconcilers.UndoNeeds(part.New) {
+			if part.New != nil && port.UndoNeeds(part.New) {
 				return tx.SetOrder(x.record.Lineage, x.plan.Order(func(key scrolls.Key, leaf string) bool {
 					return x.report.leafByPath[leaf] == nil || x.report.keepsOldVersion(key, leaf)
 				}))

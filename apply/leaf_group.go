@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/due"
@@ -153,11 +152,11 @@ func (g *leafGroup) mayShare(ctx context.Context) bool {
 }
 
 func (g *leafGroup) testConfig(ctx context.Context) error {
-	unit := reconcilers.Services.UnitOf(g.action.Sort, g.action.Resource)
+	unit := port.UnitOf(g.action.Sort, g.action.Resource)
 	if unit == "" {
 		return nil
 	}
-	if err := reconcilers.Services.TestConfig(ctx, g.x.world, g.action.Action, unit); err != nil {
+	if err := testConfig(ctx, g.x.world, g.action.Action, unit); err != nil {
 		return &stepError{g.action.Glyph.Key, err}
 	}
 	return nil

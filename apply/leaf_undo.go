@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/replace"
 	"golem/reconcilers/port"
@@ -205,7 +204,7 @@ func journalFailedCleanup(tx *state.Tx, steps []*state.Step) error {
 func (x *executor) keepFailedLeaf(ctx context.Context, leaf *plan.Leaf, batch []*port.Turn, done, failed []*state.Step, failure error) error {
 	x.events.leafFailed(x.report, leaf.Path, failure)
 	x.report.markFailedGlyph(leaf.Path, failure)
-	if len(failed) == 1 && reconcilers.IsKeepable(failure) {
+	if len(failed) == 1 && isKeepable(failed[0], failure) {
 		x.world.SetRecord(failed[0], failed[0].After)
 		x.shared.recordStep(x.plan, failed[0])
 		x.report.markIrreversible(leaf.Path, failed[0])
@@ -307,7 +306,7 @@ func orphanedKeys(leaf *plan.Leaf, done []*state.Step) map[scrolls.Key]bool {
 			continue
 		}
 		for _, g := range t.Set {
-			for _, key := range reconcilers.Brings(g) {
+			for _, key := range port.BroughtKeys(g) {
 				orphans[key] = true
 			}
 		}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -104,7 +103,7 @@ func checkFileNotSplit(action string, snap *state.Snapshot, a state.Applied, to 
 	hasWholeFile := false
 	var others []string
 	for _, l := range record.Layers {
-		hasWholeFile = hasWholeFile || reconcilers.FormOf(l.Glyph).IsBase()
+		hasWholeFile = hasWholeFile || port.FormOf(l.Glyph).IsBase()
 		if l.Key != a.Key && l.Lineage != to {
 			others = append(others, string(l.Key))
 		}

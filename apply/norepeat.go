@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"golem/plan"
-	"golem/reconcilers"
+	"golem/reconcilers/backup"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -73,8 +73,8 @@ func (pl *planner) repeatBlocks() (blocks []Bar, err error) {
 	}
 	blocks, err = findRepeatBlocks(pl.Journal, pl.Lineage, all, pl.Now())
 	if pl.NoRepeat && err == nil {
-		var held []reconcilers.HeldMigration
-		held, err = reconcilers.HeldMigrations(pl.Host)
+		var held []backup.HeldMigration
+		held, err = backup.HeldMigrations(pl.Host)
 		blocks = append(blocks, blockHeldMigrations(pl.Lineage, all, held)...)
 	}
 	return slices.DeleteFunc(blocks, func(b Bar) bool { return b.refusal == nil && !pl.NoRepeat }), err

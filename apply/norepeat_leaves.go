@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/upgrade"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -24,7 +24,7 @@ type failureLog struct {
 	// Blameless lists the revisions of upgrades whose failure persisted after their rollback.
 	Blameless []int `json:"blameless,omitempty"`
 	// Blocks lists the package versions that unattended upgrades skip. It survives the pruning of revisions.
-	Blocks []reconcilers.UpgradeBlock `json:"blocks,omitempty"`
+	Blocks []upgrade.Block `json:"blocks,omitempty"`
 }
 
 func readFailureLog(j metaReader, lineage string) (log failureLog, err error) {
@@ -150,7 +150,7 @@ func hashLeaves(p *plan.Plan, scroll *scrolls.Scroll, leaves []string, stays []s
 	}
 	for c := range p.EachChange {
 		isCounted := slices.Contains(leaves, c.Leaf) && !slices.Contains(stays, c.Key)
-		if kind := reconcilers.KindOf(c.Kind); kind != nil && kind.Floats && isCounted {
+		if kind := port.KindOf(c.Kind); kind != nil && kind.Floats && isCounted {
 			fmt.Fprintf(sum, "%s\n", host.Encode(c.After))
 		}
 	}
@@ -206,7 +206,7 @@ func (l *LeafReport) failedAfterChange() bool {
 		return true
 	}
 	// The leaf's first step failed. The host is unchanged if that step was a download or an atomic write of a path.
-	kind := reconcilers.KindOf(scrolls.Key(failure.Key).Kind())
+	kind := port.KindOf(scrolls.Key(failure.Key).Kind())
 	isHarmless := (kind != nil && kind.Sort == port.PathSort) || host.LacksNetwork(failure.err)
 	return l.undoneSteps > 0 && !isHarmless
 }

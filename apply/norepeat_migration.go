@@ -18,7 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/plan"
-	"golem/reconcilers"
+	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/triggers"
@@ -56,7 +56,7 @@ func versionOfMigration(h *host.Host, p *plan.Plan, scroll *scrolls.Scroll, g *s
 	sum := sha256.New()
 	for _, other := range scroll.Glyphs() {
 		if other.Key == g.Key || watch.Covers(other.Key) || triggers.OfCommand(g).CoversGlyph(other) {
-			fmt.Fprintln(sum, other.Key, reconcilers.CID(other))
+			fmt.Fprintln(sum, other.Key, port.CID(other))
 			files = slices.DeleteFunc(files, func(file string) bool { return writesFile(other, file) })
 		}
 	}
@@ -65,7 +65,7 @@ func versionOfMigration(h *host.Host, p *plan.Plan, scroll *scrolls.Scroll, g *s
 	}
 	v := migrationVersion{Sum: fmt.Sprintf("%x", sum.Sum(nil)), Sources: map[scrolls.Key]string{}}
 	for c := range p.EachChange {
-		if kind := reconcilers.KindOf(c.Kind); kind != nil && kind.Floats && watch.Covers(c.Key) {
+		if kind := port.KindOf(c.Kind); kind != nil && kind.Floats && watch.Covers(c.Key) {
 			v.Sources[c.Key] = fmt.Sprintf("%x", sha256.Sum256(host.Encode(c.After)))
 		}
 	}
@@ -204,7 +204,7 @@ func (e *engine) migrationsAfterRun(open []openMigration) []openMigration {
 		return open
 	}
 	return slices.DeleteFunc(open, func(one openMigration) bool {
-		return slices.ContainsFunc(m.Sources, func(c *reconcilers.Checkpoint) bool { return c.Key == one.Key || c.Leaf == one.Leaf })
+		return slices.ContainsFunc(m.Sources, func(c *checkpoint.Checkpoint) bool { return c.Key == one.Key || c.Leaf == one.Leaf })
 	})
 }
 

@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"golem/plan"
-	"golem/reconcilers"
+	"golem/reconcilers/backup"
 	"golem/state"
 )
 
 // blockHeldMigrations keeps --no-repeat from migrating data that a person has restored, and whose migration may have been the
 // reason for that. A rollback or a changed release ends the block.
-func blockHeldMigrations(lineage string, all []*state.Revision, held []reconcilers.HeldMigration) (blocks []Bar) {
+func blockHeldMigrations(lineage string, all []*state.Revision, held []backup.HeldMigration) (blocks []Bar) {
 	for _, m := range held {
 		isRollbackSince := func(rev *state.Revision) bool {
 			return rev.Run.Command == state.CommandRollback && rev.Outcome != RolledBack && rev.At.After(m.Since.Truncate(time.Second))
@@ -32,7 +32,7 @@ func blockHeldMigrations(lineage string, all []*state.Revision, held []reconcile
 }
 
 // leavesThatMigrate returns the leaf that would run a held migration for an unchanged release, if there is one.
-func leavesThatMigrate(p *plan.Plan, m reconcilers.HeldMigration) (leaves []string) {
+func leavesThatMigrate(p *plan.Plan, m backup.HeldMigration) (leaves []string) {
 	for c := range p.EachChange {
 		isEdited := c.Op != state.Repair || c.FollowsSource
 		if isEdited && m.IsOfRelease(c.Key) {

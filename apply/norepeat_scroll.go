@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -154,7 +153,7 @@ func leavesWithUndoneSource(p *plan.Plan, j historyReader, back *state.Revision)
 func repeatsUndoneVersion(j historyReader, scroll *scrolls.Scroll, digest string, undone, since []*state.Revision) (bool, error) {
 	wanted := map[scrolls.Key]scrolls.ContentID{}
 	for _, g := range scroll.Glyphs() {
-		wanted[g.Key] += reconcilers.CID(g)
+		wanted[g.Key] += port.CID(g)
 	}
 	declares := func(rev *state.Revision) bool { return maps.Equal(contentIDs(rev), wanted) }
 	was, err := findRevision(j, undone, func(rev *state.Revision) bool {
@@ -231,7 +230,7 @@ func (v leafVersions) add(leaf string, glyphs []*scrolls.Glyph) {
 		v[leaf] = map[scrolls.Key]scrolls.ContentID{}
 	}
 	for _, g := range glyphs {
-		v[leaf][g.Key] = reconcilers.CID(g)
+		v[leaf][g.Key] = port.CID(g)
 	}
 }
 

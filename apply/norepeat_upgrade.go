@@ -10,8 +10,8 @@ import (
 	"time"
 	"unicode"
 
-	"golem/reconcilers"
 	"golem/reconcilers/port"
+	"golem/reconcilers/upgrade"
 	"golem/reconcilers/verify/checks"
 	"golem/state"
 )
@@ -21,7 +21,7 @@ const upgradeSearchDepth = 20
 
 // A pastUpgrade is an earlier upgrade, with the details of its rollback, if any.
 type pastUpgrade struct {
-	*reconcilers.UpgradeRecord
+	*upgrade.Record
 	revision *state.Revision
 	// undone lists the rolled-back packages. rebootFailures lists the checks that failed after the reboot.
 	undone, rebootFailures []string
@@ -48,7 +48,7 @@ func recentUpgrades(j journalReader, all []*state.Revision, blameless []int) (up
 			return nil, err
 		}
 		for _, s := range steps {
-			was, err := reconcilers.ReadUpgrade(s)
+			was, err := upgrade.ReadStep(s)
 			switch cause := decodeCause(s.Detail); {
 			case err != nil:
 				return nil, err
@@ -68,12 +68,12 @@ func recentUpgrades(j journalReader, all []*state.Revision, blameless []int) (up
 
 // UpgradeBlocks returns the package versions that unattended upgrades skip. A block caused by a timeout counts only if
 // the policy's timeout is still the same.
-func UpgradeBlocks(j journalReader, timeout time.Duration) ([]reconcilers.UpgradeBlock, error) {
+func UpgradeBlocks(j journalReader, timeout time.Duration) ([]upgrade.Block, error) {
 	log, err := readFailureLog(j, port.UpgradeLineage)
 	if err == nil {
 		err = log.refreshBlocks(j)
 	}
-	return slices.DeleteFunc(log.Blocks, func(b reconcilers.UpgradeBlock) bool { return !b.IsActive(timeout) }), err
+	return slices.DeleteFunc(log.Blocks, func(b upgrade.Block) bool { return !b.IsActive(timeout) }), err
 }
 
 // refreshBlocks adds a block for each recent rolled-back upgrade that lacks one. It unblocks a package version once a
@@ -90,16 +90,16 @@ func (log *failureLog) refreshBlocks(j journalReader) error {
 		isRecent[number] = true
 		for i, b := range log.Blocks {
 			if b.Revision < number {
-				log.Blocks[i].Lift(u.UpgradeRecord, u.undone)
+				log.Blocks[i].Lift(u.Record, u.undone)
 			}
 		}
-		hasBlock := slices.ContainsFunc(log.Blocks, func(b reconcilers.UpgradeBlock) bool { return b.Revision == number })
+		hasBlock := slices.ContainsFunc(log.Blocks, func(b upgrade.Block) bool { return b.Revision == number })
 		if len(u.undone) > 0 && u.Suspects != nil && !hasBlock {
 			log.Blocks = append(log.Blocks, u.Block(number, u.rebootFailures, nil, nil))
 		}
 	}
 	// An empty block stays while its upgrade is recent, or the loop above would add it again.
-	log.Blocks = slices.DeleteFunc(log.Blocks, func(b reconcilers.UpgradeBlock) bool { return len(b.Versions) == 0 && !isRecent[b.Revision] })
+	log.Blocks = slices.DeleteFunc(log.Blocks, func(b upgrade.Block) bool { return len(b.Versions) == 0 && !isRecent[b.Revision] })
 	return err
 }
 
@@ -111,7 +111,7 @@ func (e *engine) addUpgradeBlocks() error {
 	}
 	blocks, err := UpgradeBlocks(e.Journal, e.Scroll.Policies[""].Timeout)
 	if err == nil {
-		e.Scroll, err = reconcilers.WithUpgradeBlocks(e.Scroll, blocks, e.Unattended)
+		e.Scroll, err = upgrade.WithBlocks(e.Scroll, blocks, e.Unattended)
 	}
 	return err
 }
@@ -153,14 +153,14 @@ func blockLegacyUpgrades(j journalReader, all []*state.Revision, blameless []int
 		for _, name := range u.Names() {
 			upgradedSince[name] = upgradedSince[name] || !slices.Contains(u.undone, name)
 		}
-		if u.Suspects == nil && u.Repeats(*u.UpgradeRecord, upgradedSince) {
-			blocks = append(blocks, blockUpgrade(u.revision, u.UpgradeRecord, maps.Clone(upgradedSince)))
+		if u.Suspects == nil && u.Repeats(*u.Record, upgradedSince) {
+			blocks = append(blocks, blockUpgrade(u.revision, u.Record, maps.Clone(upgradedSince)))
 		}
 	}
 	return blocks, err
 }
 
-func blockUpgrade(rev *state.Revision, was *reconcilers.UpgradeRecord, upgradedSince map[string]bool) Bar {
+func blockUpgrade(rev *state.Revision, was *upgrade.Record, upgradedSince map[string]bool) Bar {
 	names := slices.DeleteFunc(was.Names(), func(name string) bool { return upgradedSince[name] })
 	block := Bar{
 		Lineage: rev.Lineage, Revision: rev.Number,

@@ -9,11 +9,11 @@ import (
 
 	"golem/apply/overlap"
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/due"
 	"golem/reconcilers/verify/checks"
+	"golem/reconcilers/verify/effect"
 	"golem/state"
 )
 
@@ -68,7 +68,7 @@ func (x *executor) lightWorkOfLeaf(leaf *plan.Leaf) *lightWork {
 		if t.Step == nil {
 			continue
 		}
-		unit := reconcilers.Services.UnitOf(t.Sort, t.Resource)
+		unit := port.UnitOf(t.Sort, t.Resource)
 		isOtherKind := unit == "" && t.Sort != port.PathSort
 		removesInApply := removesOrStops(t) && x.plan.Back == 0
 		if isOtherKind || t.Deferred != nil || removesInApply {
@@ -102,7 +102,7 @@ func (x *executor) lightTriggersOf(leaf *plan.Leaf, triggers []plan.Trigger) *li
 	}
 	work := &lightWork{leaves: []*plan.Leaf{leaf}, triggers: triggers}
 	for _, t := range triggers {
-		unit := reconcilers.Services.UnitOf(t.Sort, t.Resource)
+		unit := port.UnitOf(t.Sort, t.Resource)
 		if unit == "" {
 			return nil
 		}
@@ -175,7 +175,7 @@ func (x *executor) footprintOf(ctx context.Context, work *lightWork) (f overlap.
 		if t.Step != nil {
 			names, steps = changes, append(steps, t.Step)
 		}
-		if unit := reconcilers.Services.UnitOf(t.Sort, t.Resource); unit != "" {
+		if unit := port.UnitOf(t.Sort, t.Resource); unit != "" {
 			names[unitName(unit)] = true
 		}
 		paths := t.Touches
@@ -197,9 +197,9 @@ func (x *executor) footprintOf(ctx context.Context, work *lightWork) (f overlap.
 			uses[leafName(t.Leaf)] = true
 		}
 	}
-	own, related, err := reconcilers.Services.Related(ctx, x.world, slices.Compact(slices.Sorted(slices.Values(work.units))))
+	own, related, err := relatedUnits(ctx, x.world, slices.Compact(slices.Sorted(slices.Values(work.units))))
 	for _, unit := range own {
-		changes[unitName(unit)], f.Servers = true, append(f.Servers, reconcilers.Services.ServerOf(x.world.Host, unit))
+		changes[unitName(unit)], f.Servers = true, append(f.Servers, effect.ServerOf(x.world.Host, unit))
 	}
 	for _, unit := range related {
 		uses[unitName(unit)] = true

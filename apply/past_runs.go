@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"golem/reconcilers"
 	"golem/reconcilers/data/history"
 	"golem/reconcilers/port"
+	"golem/reconcilers/upgrade"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -160,7 +160,7 @@ func readPastUpgrades(journal *state.Reader) (*PastRuns, error) {
 		run := PastRun{Lineage: port.UpgradeLineage, Changed: true, Started: dead.Run.Started, Origin: dead.Run.Origin}
 		return &PastRuns{Undoable: []PastRun{run}}, nil
 	}
-	kept, err := reconcilers.Upgrades(snap)
+	kept, err := upgrade.InSnapshot(snap)
 	if err != nil || len(kept) == 0 {
 		return &PastRuns{}, err
 	}
@@ -334,7 +334,7 @@ func newVersion(s *state.Step, g state.StepGlyph) (version string, followsSource
 	case pulled != "":
 		return pulled + " ", true, nil
 	case is != "" && is != was && s.Status == state.Done:
-		return is + " ", was != "" && reconcilers.CID(g.Old) == reconcilers.CID(g.New), nil
+		return is + " ", was != "" && port.CID(g.Old) == port.CID(g.New), nil
 	}
 	return "", false, nil
 }

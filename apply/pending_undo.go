@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -30,7 +29,7 @@ func (x *executor) checkNotBlocked(t *port.Turn) error {
 		return nil
 	}
 	subject := t.Resource
-	if !reconcilers.Shared(t.Sort) {
+	if !port.TypeOf(t.Sort).IsShared {
 		subject = string(keyOfTurn(t))
 	}
 	return fmt.Errorf("%s is not as it was: what %s did to it could not be undone; the next run tries that again", subject, leaf)
@@ -43,7 +42,7 @@ func (x *executor) undoReplacedBy(t *port.Turn) *state.Step {
 		return nil
 	}
 	pending := stepsOn(x.failedUndos.steps(), t.Sort, t.Resource)
-	if len(pending) == 1 && pending[0].Lineage == x.record.Lineage && reconcilers.RerunReplacesUndo(pending[0], t.Set[0]) {
+	if len(pending) == 1 && pending[0].Lineage == x.record.Lineage && rerunReplacesUndo(pending[0], t.Set[0]) {
 		return pending[0]
 	}
 	return nil
@@ -56,7 +55,7 @@ func stepsOn(steps []*state.Step, sort, resource string) []*state.Step {
 // markLastAttempts marks the pending undos of the scroll that is about to be applied, except those that a rerun will replace.
 func (rc *recoverer) markLastAttempts(pending []*state.Step) {
 	for _, s := range pending {
-		reruns := func(g *scrolls.Glyph) bool { return g.Key == keyOfStep(s) && reconcilers.RerunReplacesUndo(s, g) }
+		reruns := func(g *scrolls.Glyph) bool { return g.Key == keyOfStep(s) && rerunReplacesUndo(s, g) }
 		awaitsRerun := rc.scroll != nil && slices.ContainsFunc(rc.scroll.Glyphs(), reruns) && len(stepsOn(pending, s.Sort, s.Resource)) == 1
 		s.IsLastAttempt = s.Lineage == rc.applying && !awaitsRerun
 	}

@@ -11,7 +11,7 @@ import (
 	"golem/apply/addresses"
 	"golem/plan"
 	"golem/plan/firstboot"
-	"golem/reconcilers"
+	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/verify/checks"
@@ -35,12 +35,12 @@ type planner struct {
 // A planResult is a plan with everything that its execution needs.
 type planResult struct {
 	plan       *plan.Plan
-	world      *port.World           // the view of the host in which the plan is executed
-	due        []state.Due           // the journal's due triggers and checks
-	unitsRan   string                // the value of state.UnitsRanRow
-	excluded   map[string]error      // the leaves that were left out of the plan, with the reasons
-	move       *reconcilers.DataMove // set for a rollback with data
-	allBlocked bool                  // the plan is empty only because a Bar left out every change
+	world      *port.World      // the view of the host in which the plan is executed
+	due        []state.Due      // the journal's due triggers and checks
+	unitsRan   string           // the value of state.UnitsRanRow
+	excluded   map[string]error // the leaves that were left out of the plan, with the reasons
+	move       *checkpoint.Move // set for a rollback with data
+	allBlocked bool             // the plan is empty only because a Bar left out every change
 }
 
 func newPlanner(o Options, events *emitter, store *store, report *Report, saved savedDiff) *planner {
@@ -157,11 +157,11 @@ func (pl *planner) refreshReconcilers(ctx context.Context, w *port.World, snap *
 		}
 	}
 	w.Timeout = cmp.Or(pl.longestTimeout(declared), w.Timeout)
-	defer reconcilers.PrefetchUnits(ctx, w, declared, snap)()
+	defer prefetchTypes(ctx, w, declared, snap)()
 	if pl.Refreshed {
-		return reconcilers.Download(ctx, w, declared)
+		return downloadSources(ctx, w, declared)
 	}
-	return reconcilers.Refresh(ctx, w, declared, applied)
+	return refreshTypes(ctx, w, declared, applied)
 }
 
 // buildPlan calls plan.Make, and sets up pl.world for the execution. With Options.Try it then runs eligible commands in
@@ -202,7 +202,7 @@ func (pl *planner) buildPlan(ctx context.Context, w *port.World, snap *state.Sna
 		for _, leaf := range p.Leaves {
 			turns = append(turns, leaf.Turns...)
 		}
-		if did, err := reconcilers.Try(ctx, pl.world, turns); err != nil || did {
+		if did, err := plan.Try(ctx, pl.world, turns); err != nil || did {
 			pl.world.Close()
 			if err == nil {
 				err = pl.planOnce(ctx)

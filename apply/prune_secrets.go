@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"golem/reconcilers"
 	"golem/reconcilers/host"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -109,7 +109,7 @@ func (s secretsInUse) add(glyphs ...*scrolls.Glyph) {
 // findOld is a state.SecretFinder.
 func (s secretsInUse) findOld(g *scrolls.Glyph) []string {
 	if slices.ContainsFunc(sensitiveValues(g), func(value string) bool { return !s[value] }) {
-		return reconcilers.HiddenAttrs(g)
+		return port.HiddenAttrs(g)
 	}
 	return nil
 }
@@ -118,7 +118,7 @@ func sensitiveValues(g *scrolls.Glyph) (values []string) {
 	if g == nil {
 		return nil
 	}
-	for _, name := range reconcilers.HiddenAttrs(g) {
+	for _, name := range port.HiddenAttrs(g) {
 		if value := g.Attrs[name]; value != nil {
 			values = append(values, string(host.Encode(value)))
 		}

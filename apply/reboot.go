@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/facts"
+	"golem/reconcilers/upgrade"
 	"golem/reconcilers/verify/checks"
 	"golem/scrolls"
 	"golem/state"
@@ -104,7 +104,7 @@ func (r *Rebooter) UnbootedUpgrade() (*state.Revision, error) {
 	if err != nil || len(steps) != 1 || steps[0].Status != state.Done {
 		return nil, err
 	}
-	upgrade, err := reconcilers.ReadUpgrade(steps[0])
+	upgrade, err := upgrade.ReadStep(steps[0])
 	if upgrade == nil || upgrade.Back || upgrade.Boot != r.Host.BootID() {
 		return nil, err
 	}

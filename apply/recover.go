@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/upgrade"
 	"golem/reconcilers/verify/checks"
 	"golem/scrolls"
 	"golem/state"
@@ -242,11 +242,11 @@ func (r *Recovered) addUndo(u *undoRequest) {
 			r.Leaves = append(r.Leaves, state.LeafOutcome{Leaf: s.Leaf, Outcome: RolledBack, Failures: []string{WasInterrupted}})
 		}
 		u.addToOutcome(&r.Leaves[at], s)
-		r.hasIdleScript = r.hasIdleScript || (s.NotRestored && reconcilers.HasUndoScript(s))
+		r.hasIdleScript = r.hasIdleScript || (s.NotRestored && port.TypeOf(s.Sort).HasUndoScripts())
 		if stays := u.describeLeftover(s); stays != "" {
 			r.Stays = append(r.Stays, stays)
 		} else if u.failed[s] == nil {
-			for _, part := range reconcilers.PartsOf(s) {
+			for _, part := range upgrade.PartsOf(s) {
 				r.Keys = append(r.Keys, string(part.Key))
 			}
 		}

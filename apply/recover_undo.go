@@ -7,7 +7,6 @@ import (
 
 	"golem/plan"
 	"golem/plan/firstboot"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/due"
@@ -73,7 +72,7 @@ func (rc *recoverer) undoEarlierRun(ctx context.Context, snap *state.Snapshot, l
 // refire fires the triggers that the undone steps had requested. An error comes from the journal.
 func (rc *recoverer) refire(w *port.World, snap *state.Snapshot, stored *dueSet, u *undoRequest) error {
 	ctx := host.InUndo(context.Background())
-	if _, err := rc.retrier.runForKey(ctx, plan.WaveLeaf, "", func() error { return reconcilers.Flush(ctx, w) }); err != nil {
+	if _, err := rc.retrier.runForKey(ctx, plan.WaveLeaf, "", func() error { return flushTypes(ctx, w) }); err != nil {
 		u.failedTriggers = append(u.failedTriggers, failedTrigger{err: err})
 	}
 	if len(u.steps) == 0 || rc.isMovingData() { // a trigger could run the newer code's migration on the restored data
@@ -120,7 +119,7 @@ func (rc *recoverer) fire(ctx context.Context, w *port.World, t plan.Trigger) (r
 	defer markUnsynced(rc.host)()
 	defer rc.events.beginActivity(Activity{Leaf: t.Leaf, Key: t.Glyph.Key, What: t.Action})()
 	_, err = rc.retrier.runForKey(ctx, t.Leaf, t.Glyph.Key, func() (err error) {
-		ran, err = reconcilers.Reconcilers[t.Sort].(port.Firer).Fire(ctx, w, t.Glyph, t.Resource, t.Action)
+		ran, err = port.TypeOf(t.Sort).Triggers.Fire(ctx, w, t.Glyph, t.Resource, t.Action)
 		return err
 	})
 	if ran && err == nil {

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/due"
@@ -52,7 +51,7 @@ func (rc *recoverer) startNoted(ctx context.Context, w *port.World, unit *due.Un
 		return nil
 	}
 	defer markUnsynced(rc.host)()
-	left, err := reconcilers.Services.StartNoted(ctx, w, unit.Note())
+	left, err := startNotedUnit(ctx, w, unit.Note())
 	for _, name := range left {
 		rc.notes = append(rc.notes, name+" ran before the interrupted run. Somebody has stopped or masked it since, so it stays stopped.")
 		w.Due.Forget(name)
@@ -147,7 +146,7 @@ func nextSuspect(snap *state.Snapshot, log triggerLog, failed []failedTrigger) (
 	logged, _ := log.triggersOf(snap, glyphsWithTriggers(snap, dead.Run.Lineage, slices.Concat(dead.Settled, dead.Steps)))
 	for _, s := range slices.Backward(dead.Settled) {
 		for _, t := range requestedTriggers(logged, []*state.Step{s}) {
-			unit = reconcilers.Services.UnitOf(t.Sort, t.Resource)
+			unit = port.UnitOf(t.Sort, t.Resource)
 			hasFailed := unit != "" && slices.ContainsFunc(failed, func(f failedTrigger) bool { return f.unit == unit })
 			isUnproven := s.Leaf != plan.WaveLeaf && s.ID >= dueSince(snap, t)
 			if hasFailed && isUnproven && log.Ties.whyStays(s.Leaf, applied) == "" {

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/verify/checks"
+	"golem/reconcilers/verify/effect"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -62,9 +62,9 @@ type Report struct {
 
 	// LoggedErrors quotes at most three new errors of the units that the run started, restarted or reloaded, and
 	// AppArmor's denials that may explain them.
-	LoggedErrors []reconcilers.LoggedError `json:"logged_errors,omitempty"`
+	LoggedErrors []effect.LoggedError `json:"logged_errors,omitempty"`
 	// Ports has the ports that the run's services opened or closed.
-	Ports []reconcilers.PortChange `json:"ports,omitempty"`
+	Ports []effect.PortChange `json:"ports,omitempty"`
 
 	Plan *plan.Plan `json:"-"`
 
@@ -278,7 +278,7 @@ func (r *Report) description(key scrolls.Key) string {
 	if r.Plan == nil {
 		return ""
 	}
-	return reconcilers.Description(r.Plan.InForce(key))
+	return port.DescriptionOf(r.Plan.InForce(key))
 }
 
 // addFailure adds an error to a leaf's report, redacted and with a hint.

@@ -3,9 +3,9 @@ package apply
 import (
 	"strings"
 
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/apparmor"
+	"golem/reconcilers/verify/effect"
 )
 
 // addClosingNotes adds to the report the events that no leaf reports: kills for memory, denials, unloaded
@@ -22,7 +22,7 @@ func (e *engine) addClosingNotes() {
 	}
 	if len(failures) > 0 || strings.Contains(strings.ToLower(text), "permission denied") {
 		for _, denial := range kernel.Denials(text) {
-			r.LoggedErrors = append(r.LoggedErrors, reconcilers.LoggedError{Unit: "kernel", Line: e.Host.Secrets.Redact(denial)})
+			r.LoggedErrors = append(r.LoggedErrors, effect.LoggedError{Unit: "kernel", Line: e.Host.Secrets.Redact(denial)})
 		}
 	}
 	notes := e.Host.Unanswered.Take(append(failures, r.Notes...)...)

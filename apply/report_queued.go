@@ -5,16 +5,17 @@ import (
 	"slices"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/due"
+	"golem/reconcilers/system/systemd"
+	"golem/reconcilers/verify/effect"
 )
 
 // markQueuedUnits corrects the report for the units whose stop or restart waits until golem has ended.
 func (e *engine) markQueuedUnits(ctx context.Context) {
 	r := e.report
-	queued, err := reconcilers.Services.Queued(context.WithoutCancel(ctx), e.Host)
+	queued, err := systemd.Queued(context.WithoutCancel(ctx), e.Host)
 	if err != nil {
 		r.Notes = append(r.Notes, "golem cannot tell which actions on units are queued: "+firstLineOf(err)+".")
 	}
@@ -25,14 +26,14 @@ func (e *engine) markQueuedUnits(ctx context.Context) {
 				u.Text, u.Restarts = a.Verb+" queued until after this report; nobody watches it", 0
 			}
 		}
-		r.NotInEffect = slices.DeleteFunc(r.NotInEffect, func(n reconcilers.NotInEffect) bool { return slices.Contains(units, n.Unit) })
+		r.NotInEffect = slices.DeleteFunc(r.NotInEffect, func(n effect.Finding) bool { return slices.Contains(units, n.Unit) })
 	}
 }
 
 // triggeredEvent returns the event for a trigger's action, which has happened or is queued.
 func triggeredEvent(ctx context.Context, h *host.Host, t plan.Trigger, action string) Event {
-	unit := reconcilers.Services.UnitOf(t.Sort, t.Resource)
-	queued, _ := reconcilers.Services.Queued(ctx, h) // markQueuedUnits reports the error
+	unit := port.UnitOf(t.Sort, t.Resource)
+	queued, _ := systemd.Queued(ctx, h) // markQueuedUnits reports the error
 	if action == due.Restart && slices.ContainsFunc(queued, func(a port.QueuedAction) bool { return a.Unit == unit }) {
 		action = "queued the restart of"
 	}

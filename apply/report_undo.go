@@ -8,9 +8,10 @@ import (
 	"strings"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
+	"golem/reconcilers/upgrade"
 	"golem/reconcilers/verify/checks"
+	"golem/reconcilers/verify/effect"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -55,7 +56,7 @@ func (l *LeafReport) hasFailedLook() bool {
 // redoneKeys lists the glyphs that the leaf's undo applied again.
 func (l *LeafReport) redoneKeys() (keys []scrolls.Key) {
 	for _, f := range l.Failures {
-		if errors.As(f.err, new(*reconcilers.RedoneError)) {
+		if errors.As(f.err, new(*redoneError)) {
 			keys = append(keys, scrolls.Key(f.Key))
 		}
 	}
@@ -63,7 +64,7 @@ func (l *LeafReport) redoneKeys() (keys []scrolls.Key) {
 }
 
 // addFailedReruns lists removed commands that failed on the restored files as not in effect.
-func (r *Report) addFailedReruns(all ...reconcilers.NotInEffect) {
+func (r *Report) addFailedReruns(all ...effect.Finding) {
 	for _, f := range all {
 		f.Reason, f.Fix = r.secrets.RedactMessage(f.Reason), r.secrets.RedactMessage(f.Fix)
 		r.NotInEffect = append(r.NotInEffect, f)
@@ -78,7 +79,7 @@ func (r *Report) markUndoIncomplete(leaf string) {
 func (r *Report) markUndone(leaf string, steps []*state.Step) {
 	r.leaf(leaf).undoneSteps += len(steps)
 	for _, s := range steps {
-		for _, part := range reconcilers.PartsOf(s) {
+		for _, part := range upgrade.PartsOf(s) {
 			if g := r.glyph(leaf, part.Key); g != nil && g.Outcome == Applied {
 				g.Outcome, g.Changed = RolledBack, false
 			}
@@ -88,7 +89,7 @@ func (r *Report) markUndone(leaf string, steps []*state.Step) {
 
 // markNotUndone marks the glyphs of a step whose undo is incomplete as failed and still changed.
 func (r *Report) markNotUndone(leaf string, s *state.Step) {
-	for _, part := range reconcilers.PartsOf(s) {
+	for _, part := range upgrade.PartsOf(s) {
 		if g := r.glyph(leaf, part.Key); g != nil {
 			g.Outcome, g.Changed, g.undoFailed = Failed, true, true
 		}
@@ -97,7 +98,7 @@ func (r *Report) markNotUndone(leaf string, s *state.Step) {
 
 // markIrreversible marks a step as still applied, although its leaf was undone.
 func (r *Report) markIrreversible(leaf string, s *state.Step) {
-	for _, part := range reconcilers.PartsOf(s) {
+	for _, part := range upgrade.PartsOf(s) {
 		r.setGlyphOutcome(leaf, part, Applied)
 	}
 }
@@ -118,7 +119,7 @@ func (r *Report) markFailedBatch(leaf string, turns []*port.Turn, failed int, er
 		turns = turns[:failed+1]
 	}
 	for i, t := range turns {
-		for _, part := range reconcilers.PartsOf(t.Step) {
+		for _, part := range upgrade.PartsOf(t.Step) {
 			outcome := RolledBack
 			if i == failed && part.Key == failedKeyInTurn(t, err) && !Interrupted(err) {
 				outcome = Failed

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/systemd"
 	"golem/scrolls"
 )
 
@@ -32,7 +32,7 @@ const unchangedSuffix = "; it is as it was before this run"
 func (e *engine) verifiedUnitReports(ctx context.Context) []UnitReport {
 	list := e.report.unitReports()
 	unrepaired := map[string]bool{}
-	for u := range reconcilers.FailedRepairs(e.world) {
+	for u := range dependents().FailedRepairs(e.world.Host) {
 		unrepaired[u.Unit] = true
 	}
 	for i := range list {
@@ -44,7 +44,7 @@ func (e *engine) verifiedUnitReports(ctx context.Context) []UnitReport {
 		if ranBefore := u.Do == "stop" || u.Do == "restart" || u.Do == "reload"; !u.TakenBack || !ranBefore {
 			continue
 		}
-		switch down, err := reconcilers.UnitIsDown(context.WithoutCancel(ctx), e.world, u.Unit); {
+		switch down, err := systemd.IsDown(context.WithoutCancel(ctx), e.world, u.Unit); {
 		case err != nil:
 			u.Text = strings.TrimSuffix(u.Text, unchangedSuffix) + "; its state is not known: " + firstLineOf(err)
 		case down:

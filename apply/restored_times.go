@@ -10,7 +10,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/state"
@@ -69,7 +68,7 @@ func (rt *restoredTimes) expect(triggers []plan.Trigger) {
 
 // assignTrigger adds t to the files whose steps request it, and reports whether that is new for any. A restart reads every file anyway.
 func assignTrigger(t plan.Trigger, files []*restoredFile) (isNew bool) {
-	if len(files) == 0 || t.Action == "restart" || stepperOf(t) != nil {
+	if len(files) == 0 || t.Action == "restart" || firesAsStep(t) {
 		return false
 	}
 	name, requests := t.Name(), map[*state.Step]bool{}
@@ -129,7 +128,7 @@ func (rt *restoredTimes) renew(t plan.Trigger) {
 
 // beforeBatch restores the old times that a batch could record as originals. Units and other paths record none of them.
 func (rt *restoredTimes) beforeBatch(turns []*port.Turn) {
-	if len(rt.files) == 0 || reconcilers.Services.UnitOf(turns[0].Sort, turns[0].Resource) != "" {
+	if len(rt.files) == 0 || port.UnitOf(turns[0].Sort, turns[0].Resource) != "" {
 		return
 	}
 	isRenewed := func(t *port.Turn) bool { return rt.files[t.Resource] != nil && rt.files[t.Resource].New != 0 }

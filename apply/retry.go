@@ -8,9 +8,9 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/systemd"
 	"golem/scrolls"
 )
 
@@ -73,10 +73,10 @@ func (r *retrier) run(ctx context.Context, leaf string, attempt func() (scrolls.
 		if err == nil || !host.Retryable(err) || ctx.Err() != nil {
 			return tries, err
 		}
-		if !r.isExplicit && reconcilers.Services.LostItsPort(last) { // each retry would prolong the outage
+		if !r.isExplicit && systemd.LostItsPort(last) { // each retry would prolong the outage
 			return tries, err
 		}
-		if !r.isExplicit && reconcilers.ConfigRejected(last) {
+		if !r.isExplicit && systemd.IsConfigRejected(last) {
 			rejections[key]++
 		}
 		if rejections[key] == 2 { // the configuration was rejected twice, and a retry would read the same files

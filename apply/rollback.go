@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"golem/plan"
-	"golem/reconcilers"
+	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -27,7 +27,7 @@ type Back struct {
 	// Choice limits WithData to the leaves of its Targets. Run takes it from Options.Choice.
 	Choice *plan.Choice
 
-	move *reconcilers.DataMove // if set, it is chosen already
+	move *checkpoint.Move // if set, it is chosen already
 }
 
 func (b Back) namesCheckpoint() bool { return b.DataFrom != 0 || b.DataID != "" }
@@ -39,7 +39,7 @@ type Target struct {
 	Since    []*state.Step   // the later steps that the rollback needs, oldest first
 
 	failureNote string // set if the rollback undoes nothing, as after a run that failed without a change
-	move        *reconcilers.DataMove
+	move        *checkpoint.Move
 }
 
 // Back converts the target for package plan. It returns nil if t is nil.
@@ -128,7 +128,7 @@ func FindTarget(h historyReader, lineage string, back Back, interrupted bool) (*
 // glyph resolved to.
 func isNeededForRollback(s *state.Step) bool {
 	guides := func(l state.Layer) bool {
-		kind := reconcilers.KindOf(l.Glyph.Kind)
+		kind := port.KindOf(l.Glyph.Kind)
 		return kind != nil && (kind.Renames || kind.Floats)
 	}
 	alwaysGuides := slices.Contains([]string{port.UnitSort, port.UserUnitSort, port.LingerSort, port.PackageSort, port.UserSort, port.GroupSort}, s.Sort)
@@ -308,7 +308,7 @@ func (t *Target) reverseRenames() {
 	}
 	for today, then := range was {
 		for _, g := range t.Scroll.Glyphs() {
-			if g.Key == then && !declared[today] && reconcilers.KindOf(g.Kind).Renames {
+			if g.Key == then && !declared[today] && port.KindOf(g.Kind).Renames {
 				g.MovedFrom = today
 			}
 		}
@@ -320,7 +320,7 @@ func contentIDs(rev *state.Revision) map[scrolls.Key]scrolls.ContentID {
 	all := map[scrolls.Key]scrolls.ContentID{}
 	for _, d := range rev.Declared {
 		for _, g := range d.Glyphs {
-			all[g.Key] += reconcilers.CID(g) // a shared key has one id for each leaf
+			all[g.Key] += port.CID(g) // a shared key has one id for each leaf
 		}
 	}
 	return all
@@ -345,7 +345,7 @@ func scrollFromRevision(rev *state.Revision) (*scrolls.Scroll, error) {
 		}
 		leaf.Needs, leaf.Claims, leaf.InModule = d.Needs, d.Claims, d.InModule
 		for _, g := range d.Glyphs {
-			if reconcilers.KindOf(g.Kind) == nil {
+			if port.KindOf(g.Kind) == nil {
 				unknown = append(unknown, string(g.Key))
 				continue
 			}

@@ -8,7 +8,8 @@ import (
 	"slices"
 
 	"golem/plan"
-	"golem/reconcilers"
+	"golem/reconcilers/backup"
+	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/data/history"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -68,13 +69,13 @@ func findTargetWithoutData(on *host.Host, journal checkpointReader, lineage stri
 }
 
 // newMove returns the move for --data or --data-from. If no data has to move, note says why.
-func (h checkpointHistory) newMove(back Back) (m *reconcilers.DataMove, note string, err error) {
+func (h checkpointHistory) newMove(back Back) (m *checkpoint.Move, note string, err error) {
 	sources, isDone, err := h.choose(back)
 	if err != nil {
 		return nil, "", err
 	}
 	first := sources[0]
-	m = &reconcilers.DataMove{
+	m = &checkpoint.Move{
 		Scroll: h.lineage, Revision: h.newest() + 1, Code: h.data.CodeOf(first), Sources: sources, Targets: h.targets, NeedsName: h.hasOthers,
 	}
 	goesBackWhole := m.Code > 0 && len(h.targets) == 0
@@ -99,19 +100,19 @@ func (h checkpointHistory) newMove(back Back) (m *reconcilers.DataMove, note str
 }
 
 // listExtras sets the checkpoints whose room a move may use: all extra ones that the plan neither restores nor recommends.
-func (h checkpointHistory) listExtras(on *host.Host, m *reconcilers.DataMove) error {
-	r, err := history.ReadRetention(h.journal, reconcilers.CheckpointsOn(on))
+func (h checkpointHistory) listExtras(on *host.Host, m *checkpoint.Move) error {
+	r, err := history.ReadRetention(h.journal, checkpoint.StoreOn(on))
 	needed := slices.Concat(m.Sources, h.otherUpdates(m))
-	m.Extras = slices.DeleteFunc(r.Extras, func(extra *reconcilers.Checkpoint) bool {
-		return slices.ContainsFunc(needed, func(c *reconcilers.Checkpoint) bool { return c.ID == extra.ID })
+	m.Extras = slices.DeleteFunc(r.Extras, func(extra *checkpoint.Checkpoint) bool {
+		return slices.ContainsFunc(needed, func(c *checkpoint.Checkpoint) bool { return c.ID == extra.ID })
 	})
 	return err
 }
 
 // A dataMover has the state of a run whose data has moved.
 type dataMover struct {
-	*reconcilers.DataMove
-	store   reconcilers.CheckpointStore
+	*checkpoint.Move
+	store   checkpoint.Store
 	waiting []string // the leaves whose code is not in place yet
 	keepOff []string // the units that the rollback stops for good
 	// downgraded has the services of the packages that go back. The second plan lacks them, since they are stopped by then.
@@ -131,7 +132,7 @@ func (e *engine) moveData(ctx context.Context) (context.Context, error) {
 		}
 	}
 	ctx = context.WithoutCancel(ctx)
-	e.mover = &dataMover{DataMove: m}
+	e.mover = &dataMover{Move: m}
 	e.record.Started = cmp.Or(m.RunStarted, e.record.Started) // the checkpoints know the run by its start
 	e.record.Checkout.Partial = e.record.Checkout.Partial || len(m.Targets) > 0
 	for _, effect := range e.plan.Effects() {
@@ -154,11 +155,11 @@ func (e *engine) moveData(ctx context.Context) (context.Context, error) {
 	approved.world.Close()
 	e.plan.Checkpoints, e.report.Checkpoints = approved.plan.Checkpoints, approved.plan.Checkpoints
 	e.record.ties = newLeafTies(e.plan, scrolls.Policy{OnWorse: reportOnWorse})
-	e.mover.store, e.record.triggers, e.guard.plan = reconcilers.CheckpointsIn(e.world), newTriggerLog(e.plan, e.record.ties), e.plan
+	e.mover.store, e.record.triggers, e.guard.plan = backup.Checkpoints(e.world), newTriggerLog(e.plan, e.record.ties), e.plan
 	return ctx, nil
 }
 
-func (e *engine) beginMove(ctx context.Context, m *reconcilers.DataMove) error {
+func (e *engine) beginMove(ctx context.Context, m *checkpoint.Move) error {
 	fail := func(err error) error { return fmt.Errorf("roll back %s: %w", e.Lineage, err) }
 	for _, c := range m.Sources {
 		if why := e.excluded[c.Leaf]; why != nil {
@@ -168,12 +169,12 @@ func (e *engine) beginMove(ctx context.Context, m *reconcilers.DataMove) error {
 	defer e.events.beginActivity(Activity{What: "restoring the data"})()
 	for _, leaf := range e.plan.Leaves {
 		for _, t := range leaf.Turns {
-			if err := reconcilers.FetchEarlierCode(ctx, e.world, t); err != nil {
+			if err := fetchEarlierCode(ctx, e.world, t); err != nil {
 				return fail(err)
 			}
 		}
 	}
-	store := reconcilers.CheckpointsIn(e.world)
+	store := backup.Checkpoints(e.world)
 	e.sweeper().sweep(func(r *history.Retention) error { return r.Delete(m.Evicted, history.NeededRoom) })
 	setVersions(e.plan, m.Displaced...)
 	m.Started = e.Now()
@@ -205,7 +206,7 @@ func (m *dataMover) startAfter(ctx context.Context, w *port.World, leaf string) 
 		return err
 	}
 	started := slices.DeleteFunc(m.downgraded, func(u port.StartedUnit) bool { return slices.Contains(m.keepOff, u.Unit) })
-	if down := reconcilers.Services.Watch(ctx, w, started); down.Err != nil {
+	if down := watchUnits(ctx, w, started); down.Err != nil {
 		return &stepError{down.Unit.Key, down.Err}
 	}
 	return nil
@@ -224,7 +225,7 @@ func (m *dataMover) startRest(ctx context.Context, r *Report) {
 
 // hasFailed reports whether the earlier code of a checkpoint is not in place.
 func (m *dataMover) hasFailed(r *Report) bool {
-	return slices.ContainsFunc(m.Sources, func(c *reconcilers.Checkpoint) bool {
+	return slices.ContainsFunc(m.Sources, func(c *checkpoint.Checkpoint) bool {
 		l := r.leafByPath[c.Leaf]
 		return l != nil && (l.Outcome == RolledBack || l.Outcome == Skipped)
 	})
@@ -237,7 +238,7 @@ func (e *engine) endMove(ctx context.Context, runErr error) error {
 	if m == nil {
 		return runErr
 	}
-	ctx, store := context.WithoutCancel(ctx), reconcilers.CheckpointsIn(e.world)
+	ctx, store := context.WithoutCancel(ctx), backup.Checkpoints(e.world)
 	e.report.Notes = append(e.report.Notes, m.Notes...)
 	switch hasFailed := !e.record.hasBegun || m.hasFailed(e.report); {
 	case e.record.hasBegun && !e.report.isCommitted: // the journal has failed
@@ -279,7 +280,7 @@ func (e *engine) returnToPresentData(ctx context.Context, runErr error) error {
 			l.Failures[i].Hint = "" // a kind would blame the newer data, and recommend this very rollback
 		}
 	}
-	back := &reconcilers.DataMove{
+	back := &checkpoint.Move{
 		Scroll: e.Lineage, Revision: max(e.report.Revision+1, first.Revision), Code: first.Revision - 1, Sources: first.Displaced,
 		IsReturn: true, Targets: first.Targets, NeedsName: first.NeedsName,
 	}
@@ -287,7 +288,7 @@ func (e *engine) returnToPresentData(ctx context.Context, runErr error) error {
 	e.report.addDeletions(report.Deletions)
 	if err == nil && back.Revision == first.Revision { // the first rollback has no revision, so its checkpoints have no number
 		for _, c := range first.Displaced {
-			err = errors.Join(err, reconcilers.CheckpointsOn(e.Host).Delete(c))
+			err = errors.Join(err, checkpoint.StoreOn(e.Host).Delete(c))
 		}
 	}
 	note := fmt.Sprintf("The rollback failed, so golem restored the data and the code from before it, as revision %d.", report.Revision)
@@ -307,7 +308,7 @@ func (e *engine) returnToPresentData(ctx context.Context, runErr error) error {
 }
 
 // runMove makes or continues a move with its rollback, without a question and without events.
-func runMove(ctx context.Context, outer Options, events *emitter, m *reconcilers.DataMove) (*Report, error) {
+func runMove(ctx context.Context, outer Options, events *emitter, m *checkpoint.Move) (*Report, error) {
 	run := outer.Run
 	run.Digest, run.Checkout = "", state.Checkout{}
 	e := newEngine(Options{
@@ -322,7 +323,7 @@ func runMove(ctx context.Context, outer Options, events *emitter, m *reconcilers
 		return report, err
 	}
 	// The code cannot even be planned. The data is whole, so its services need not stay stopped for good.
-	return report, &TouchedError{errors.Join(err, withCheckpoints(outer.Journal, outer.Host, func(store reconcilers.CheckpointStore) error {
+	return report, &TouchedError{errors.Join(err, withCheckpoints(outer.Journal, outer.Host, func(store checkpoint.Store) error {
 		return store.Finish(ctx, 0, nil)
 	}))}
 }
@@ -333,17 +334,17 @@ func (rc *recoverer) holdForUndo(ctx context.Context, dead state.Run) error {
 	if dead.Lineage != port.UpgradeLineage || !rc.isMovingData() {
 		return nil
 	}
-	return withCheckpoints(rc.journal, rc.host, func(store reconcilers.CheckpointStore) error { return store.HoldAgain(ctx) })
+	return withCheckpoints(rc.journal, rc.host, func(store checkpoint.Store) error { return store.HoldAgain(ctx) })
 }
 
 // finishMove finishes the move of a killed rollback, and then that rollback. It adds the result to r, which may be nil.
 func (rc *recoverer) finishMove(ctx context.Context, o Options, r *Recovered) (*Recovered, error) {
-	m, err := reconcilers.CheckpointsOn(rc.host).PendingMove()
+	m, err := checkpoint.StoreOn(rc.host).PendingMove()
 	if err != nil || m == nil {
 		return r, err
 	}
 	defer rc.events.beginActivity(Activity{What: "finishing the interrupted rollback"})()
-	err = withCheckpoints(rc.journal, rc.host, func(store reconcilers.CheckpointStore) (err error) {
+	err = withCheckpoints(rc.journal, rc.host, func(store checkpoint.Store) (err error) {
 		m, err = store.Resume(ctx)
 		return err
 	})

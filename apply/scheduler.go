@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"golem/apply/overlap"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
@@ -159,7 +158,7 @@ func (s *scheduler) look(ctx context.Context, leaves []*overlap.Leaf) {
 		}
 	}
 	began, isDown := s.now(), map[*overlap.Leaf]bool{}
-	for i, down := range reconcilers.Services.Look(ctx, watching[0].world, groups...) {
+	for i, down := range lookAtUnits(ctx, watching[0].world, groups...) {
 		watching[i].down, isDown[watching[i].Leaf] = down, down.Err != nil
 	}
 	s.open.Looked(began, s.now(), func(l *overlap.Leaf) bool { return isDown[l] })

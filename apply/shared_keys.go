@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -143,7 +142,7 @@ func (x *executor) nextBatch(turns []*port.Turn) []*port.Turn {
 	case at > 0:
 		turns = turns[:at]
 	}
-	return reconcilers.Batch(turns)
+	return plan.Batch(turns)
 }
 
 // updateShares returns a write that journals the leaf's use of keys that other leaves also declare, where no step has
@@ -175,7 +174,7 @@ func (x *executor) updateShare(s *plan.Share, current, after *scrolls.Glyph) fun
 	step := &state.Step{
 		Run: x.record.ID, Lineage: x.record.Lineage, Leaf: s.Leaf, Sort: s.Turn.Sort, Resource: s.Turn.Resource, Before: record, After: record,
 		Glyphs: []state.StepGlyph{{
-			Op: state.Noop, Key: s.Key, CID: reconcilers.CID(after), Old: current, New: after, Leaf: after.Leaf, Reason: "other leaves declare it",
+			Op: state.Noop, Key: s.Key, CID: port.CID(after), Old: current, New: after, Leaf: after.Leaf, Reason: "other leaves declare it",
 		}},
 	}
 	if changesHolders {

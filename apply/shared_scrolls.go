@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -98,5 +97,5 @@ func withoutOwnShares(a state.Applied) *scrolls.Glyph {
 	if !a.Glyph.HasForeignShare() {
 		return nil
 	}
-	return scrolls.Sum{Kind: &reconcilers.KindOf(a.Glyph.Kind).Kind, Was: a.Glyph}.Next(a.Glyph, nil, a.Leaves())
+	return scrolls.Sum{Kind: &port.KindOf(a.Glyph.Kind).Kind, Was: a.Glyph}.Next(a.Glyph, nil, a.Leaves())
 }

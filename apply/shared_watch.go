@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"golem/reconcilers"
 	"golem/reconcilers/port"
+	"golem/reconcilers/verify/effect"
 	"golem/scrolls"
 )
 
@@ -37,9 +37,9 @@ type watchedAction struct {
 // watched units, or if its unit may be the replica that serves in their place.
 func (s *sharedWatch) do(ctx context.Context, a *watchedAction) error {
 	w := s.world
-	unit := reconcilers.Services.UnitOf(a.sort, a.resource)
+	unit := port.UnitOf(a.sort, a.resource)
 	if unit != "" {
-		a.before = reconcilers.Services.ServerOf(w.Host, unit)
+		a.before = effect.ServerOf(w.Host, unit)
 	}
 	if unit == "" || s.reliesOn(a.before) {
 		s.await(ctx)
@@ -63,7 +63,7 @@ func (s *sharedWatch) do(ctx context.Context, a *watchedAction) error {
 
 func (s *sharedWatch) reliesOn(server port.Server) bool {
 	return server.Listens() && slices.ContainsFunc(s.watched, func(a *watchedAction) bool {
-		return server.MayStandIn(a.before) || server.MayStandIn(reconcilers.Services.ServerOf(s.world.Host, a.before.Unit))
+		return server.MayStandIn(a.before) || server.MayStandIn(effect.ServerOf(s.world.Host, a.before.Unit))
 	})
 }
 

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/verify/checks"
+	"golem/reconcilers/verify/effect"
 	"golem/scrolls"
 )
 
@@ -27,7 +27,7 @@ func recordServers(h *host.Host, units []string) *slowStarts {
 	s := &slowStarts{since: checks.Uptime(h), before: map[string]port.Server{}}
 	for _, unit := range units {
 		if _, isKnown := s.before[unit]; !isKnown {
-			s.before[unit] = reconcilers.Services.ServerOf(h, unit)
+			s.before[unit] = effect.ServerOf(h, unit)
 		}
 	}
 	return s
@@ -48,7 +48,7 @@ func unitsStartedBy(p *plan.Plan) (units []string) {
 		units = append(append(units, e.Unit), e.Along...)
 	}
 	for _, t := range p.Triggers {
-		units = append(units, reconcilers.Services.UnitOf(t.Sort, t.Resource))
+		units = append(units, port.UnitOf(t.Sort, t.Resource))
 	}
 	return units
 }
@@ -60,10 +60,10 @@ func (s *slowStarts) find(ctx context.Context, w *port.World, failure error) (st
 		units = units[at : at+1]
 	}
 	for _, unit := range units {
-		was, now := s.before[unit], reconcilers.Services.ServerOf(w.Host, unit)
+		was, now := s.before[unit], effect.ServerOf(w.Host, unit)
 		mayOpenPort := refused != 0 && (was.IsDown || !now.Listens())
 		lacksSocket := mayOpenPort || len(now.Sockets) < len(was.Sockets)
-		if lacksSocket && now.HasStartedSince(s.since) && reconcilers.Services.Look(ctx, w, []port.StartedUnit{{Unit: unit}})[0].Err == nil {
+		if lacksSocket && now.HasStartedSince(s.since) && lookAtUnits(ctx, w, []port.StartedUnit{{Unit: unit}})[0].Err == nil {
 			return now, true
 		}
 	}

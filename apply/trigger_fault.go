@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/due"
+	"golem/reconcilers/system/systemd"
 	"golem/scrolls"
 )
 
@@ -105,9 +105,9 @@ func (x *executor) searchFor(f firing, failure error) *triggerSearch {
 		s.suspects = append(s.suspects, &suspect{x: x, leaf: change.Leaf, earlier: change})
 	}
 	s.suspects = slices.DeleteFunc(s.suspects, func(c *suspect) bool { return x.history.isCleared[[2]string{f.unit.Name, c.name()}] })
-	isOfSystem := reconcilers.Services.UnitOf(f.trigger.Sort, f.trigger.Resource) != "" // a user's unit has no note
+	isOfSystem := port.UnitOf(f.trigger.Sort, f.trigger.Resource) != "" // a user's unit has no note
 	hasRun := f.isStart || f.unit.Note() != nil
-	wasDownBefore := isOfSystem && !hasRun && !reconcilers.ConfigRefused(failure)
+	wasDownBefore := isOfSystem && !hasRun && !systemd.IsConfigRefused(failure)
 	mayUndo := !x.isInGroup && !f.trigger.Removed
 	if len(s.suspects) == 0 || wasDownBefore || !mayUndo {
 		return nil
@@ -307,7 +307,7 @@ func (s *triggerSearch) tryUnit(mustFire, isQuick bool) error {
 		fire(other)
 	}
 	if isRefusedAtOnce(s.failure) && !x.triggers.Waits(id) {
-		return cmp.Or(failure, reconcilers.Services.TestConfig(ctx, x.world, t.Action, s.unit.Name))
+		return cmp.Or(failure, testConfig(ctx, x.world, t.Action, s.unit.Name))
 	}
 	if mustFire {
 		x.triggers.Renew(id)
@@ -327,7 +327,7 @@ func (s *triggerSearch) tryUnit(mustFire, isQuick bool) error {
 // startIfDown starts and watches a firing's unit unless it runs. That start serves the trigger.
 func (x *executor) startIfDown(ctx context.Context, f firing) error {
 	t := f.trigger
-	if isDown, err := reconcilers.UnitIsDown(ctx, x.world, f.unit.Name); err != nil || !isDown {
+	if isDown, err := systemd.IsDown(ctx, x.world, f.unit.Name); err != nil || !isDown {
 		return err
 	}
 	x.triggers.Load(dueIDOf(t), due.Restart)

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -111,7 +110,7 @@ func (log triggerLog) triggersOf(snap *state.Snapshot, glyphs []state.Applied) (
 		}
 	}
 	for _, a := range glyphs {
-		for _, t := range reconcilers.Triggers(a.Glyph) {
+		for _, t := range port.TriggersOf(a.Glyph) {
 			declared = append(declared, of(a, t))
 		}
 	}
@@ -122,7 +121,7 @@ func (log triggerLog) triggersOf(snap *state.Snapshot, glyphs []state.Applied) (
 // applied or removed. They are in the order that the journal has, followed by new keys.
 func glyphsWithTriggers(snap *state.Snapshot, lineage string, steps []*state.Step) (all []state.Applied) {
 	add := func(g *scrolls.Glyph, leaf, sort, resource string) {
-		if _, fires := reconcilers.Reconcilers[sort].(port.Firer); fires && g != nil {
+		if port.TypeOf(sort).Triggers.Fire != nil && g != nil {
 			all = append(all, state.Applied{Key: g.Key, Leaf: leaf, Glyph: g, Sort: sort, Resource: resource})
 		}
 	}
@@ -135,7 +134,7 @@ func glyphsWithTriggers(snap *state.Snapshot, lineage string, steps []*state.Ste
 		for _, part := range s.Glyphs {
 			add(part.New, s.Leaf, s.Sort, s.Resource)
 			wasRemoved := part.Old != nil && (part.New == nil || part.Old.Shares != nil)
-			if wasRemoved && reconcilers.FiresInRollback(part.Old) {
+			if wasRemoved && plan.FiresInRollback(part.Old) {
 				add(part.Old, s.Leaf, s.Sort, s.Resource) // a reboot or the operator may have loaded the run's files
 			}
 		}

@@ -135,7 +135,7 @@ func (q *triggerQueue) resetTrigger(t plan.Trigger, undone []*state.Step) {
 	}
 	isApplied := func(c due.Cause) bool { return !q.IsUndone(c) && !isOfLeaf(c) }
 	switch isRequested := slices.ContainsFunc(q.Causes(id), isApplied); {
-	case isRequested && stepperOf(t) != nil:
+	case isRequested && firesAsStep(t):
 		q.Renew(id)
 	case !isRequested && slices.ContainsFunc(q.Causes(id), isOfLeaf):
 		q.Clear(id)

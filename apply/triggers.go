@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/systemd"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -66,7 +66,7 @@ func (x *executor) fireAll(ctx context.Context, fire []plan.Trigger, done *[]*st
 
 // flushReconcilers runs the work that reconcilers defer until after their changes, like systemctl daemon-reload.
 func (x *executor) flushReconcilers(ctx context.Context, leaf string) error {
-	return x.retry(ctx, leaf, "", func() error { return reconcilers.Flush(ctx, x.world) })
+	return x.retry(ctx, leaf, "", func() error { return flushTypes(ctx, x.world) })
 }
 
 // fireIfDue fires a trigger unless another action has served it. A trigger chained to a command waits once that command has run.
@@ -80,7 +80,7 @@ func (x *executor) fireIfDue(ctx context.Context, t plan.Trigger) ([]*state.Step
 	return x.fire(ctx, t)
 }
 
-// fire fires one trigger. If it runs as a step (see stepperOf), the caller must journal the returned steps as done.
+// fire fires one trigger. If it runs as a step (see firesAsStep), the caller must journal the returned steps as done.
 func (x *executor) fire(ctx context.Context, t plan.Trigger) ([]*state.Step, error) {
 	steps, ran, err := x.runTrigger(ctx, t)
 	if err != nil {
@@ -146,7 +146,7 @@ func (x *executor) runTrigger(ctx context.Context, t plan.Trigger) (steps []*sta
 	if ran {
 		x.report.leaf(t.Leaf).fireCounts[t.Glyph.Key]++
 		event := triggeredEvent(ctx, x.world.Host, t, action)
-		event.Description = reconcilers.Description(t.Glyph)
+		event.Description = port.DescriptionOf(t.Glyph)
 		x.events.emit(event)
 	}
 	return steps, ran, nil
@@ -157,13 +157,12 @@ func (x *executor) runAction(ctx context.Context, t plan.Trigger, action string)
 	x.undoer.times.renewFor(t, x.plan.Triggers)
 	defer x.beginHostWrite()()
 	defer x.events.beginActivity(Activity{Leaf: t.Leaf, Key: t.Glyph.Key, What: action})()
-	if stepper := stepperOf(t); stepper != nil {
-		steps, err = x.fireAsStep(ctx, stepper, t)
+	if firesAsStep(t) {
+		steps, err = x.fireAsStep(ctx, t)
 		return steps, len(steps) > 0, err
 	}
-	firer := reconcilers.Reconcilers[t.Sort].(port.Firer)
 	err = x.retry(ctx, t.Leaf, t.Glyph.Key, func() (err error) {
-		ran, err = firer.Fire(ctx, x.world, t.Glyph, t.Resource, action)
+		ran, err = port.TypeOf(t.Sort).Triggers.Fire(ctx, x.world, t.Glyph, t.Resource, action)
 		return x.withoutRetry(err)
 	})
 	return nil, ran, err
@@ -171,7 +170,7 @@ func (x *executor) runAction(ctx context.Context, t plan.Trigger, action string)
 
 // isRefusedAtOnce reports whether a unit's configuration test failed at the first attempt, so that the unit loaded nothing.
 func isRefusedAtOnce(err error) bool {
-	return reconcilers.ConfigRefused(err) && !errors.As(err, new(*retriesError))
+	return systemd.IsConfigRefused(err) && !errors.As(err, new(*retriesError))
 }
 
 // recordLoad records that an action has run for t, and so for all waiting triggers of its unit.
@@ -215,22 +214,19 @@ func (r *retrier) fireAgain(ctx context.Context, w *port.World, t plan.Trigger, 
 	defer markUnsynced(r.host)()
 	defer r.events.beginActivity(Activity{Leaf: t.Leaf, Key: t.Glyph.Key, What: t.Action})()
 	return r.runForKey(ctx, t.Leaf, t.Glyph.Key, afterFailure(failure, func() error {
-		_, err := reconcilers.Reconcilers[t.Sort].(port.Firer).Fire(ctx, w, t.Glyph, t.Resource, t.Action)
+		_, err := port.TypeOf(t.Sort).Triggers.Fire(ctx, w, t.Glyph, t.Resource, t.Action)
 		return err
 	}))
 }
 
-// stepperOf returns the reconciler that fires a trigger as a step; nil for any other trigger.
-func stepperOf(t plan.Trigger) port.TriggerStepper {
-	if stepper, ok := reconcilers.Reconcilers[t.Sort].(port.TriggerStepper); ok && stepper.FiresAsStep(t.Glyph) {
-		return stepper
-	}
-	return nil
+// firesAsStep reports whether a trigger's action is a journaled step.
+func firesAsStep(t plan.Trigger) bool {
+	return port.TypeOf(t.Sort).FiresAsStep(t.Glyph)
 }
 
 // fireAsStep runs a trigger as a journaled step. If the step fails, it is undone immediately.
-func (x *executor) fireAsStep(ctx context.Context, stepper port.TriggerStepper, t plan.Trigger) ([]*state.Step, error) {
-	turn, err := stepper.TriggerTurn(ctx, x.world, t.Glyph, t.Resource)
+func (x *executor) fireAsStep(ctx context.Context, t plan.Trigger) ([]*state.Step, error) {
+	turn, err := port.TypeOf(t.Sort).Triggers.TriggerTurn(ctx, x.world, t.Glyph, t.Resource)
 	if err != nil || turn == nil {
 		return nil, err
 	}

@@ -11,10 +11,11 @@ import (
 	"time"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/apparmor"
+	"golem/reconcilers/upgrade"
+	"golem/reconcilers/verify/effect"
 	"golem/state"
 )
 
@@ -35,7 +36,7 @@ type undoRequest struct {
 
 	redone []*state.Step // those of the irreversible steps that the undo applied again, oldest first
 
-	failedReruns   []reconcilers.NotInEffect // the removed commands that failed on the restored files
+	failedReruns   []effect.Finding // the removed commands that failed on the restored files
 	failedTriggers []failedTrigger
 
 	watch *sharedWatch // of the units that the undo and its triggers have started
@@ -92,11 +93,11 @@ func (d *undoer) restoreSteps(ctx context.Context, u *undoRequest) error {
 	}
 	defer markUnsynced(d.world.Host)() // even a no-op undo must sync: a killed run may have left unsynced writes
 	for i, s := range u.steps {
-		if why := reconcilers.WhyItStays(s); why != nil && u.isFinished(i) {
+		if why := upgrade.WhyItStays(s); why != nil && u.isFinished(i) {
 			u.irreversible[s] = why
 		}
 	}
-	errs := reconcilers.TakeBackWith(ctx, d.world, d.store, d.newLook(), u.undoneSteps(), func(s *state.Step, act func() error) error {
+	errs := takeBack(ctx, d.world, d.store, d.newLook(), u.undoneSteps(), func(s *state.Step, act func() error) error {
 		return u.watch.do(ctx, d.watchedUndo(ctx, u, s, act))
 	})
 	if err := ctx.Err(); err != nil {
@@ -148,7 +149,7 @@ func (d *undoer) undoWithRetries(ctx context.Context, u *undoRequest, s *state.S
 	if _, err := d.retrier.runForKey(ctx, s.Leaf, keyOfStep(s), act); err != nil || !u.hasRebooted {
 		return err
 	}
-	return reconcilers.AfterReboot(ctx, d.world, d.store, s)
+	return undoEffectsOfBoot(ctx, d.world, d.store, s)
 }
 
 // classify fills u.failed, u.irreversible and u.leftovers, given the error from each step's undo.
@@ -162,7 +163,7 @@ func (u *undoRequest) classify(errs map[*state.Step]error) {
 		stands, cannotComeBack := errors.AsType[*port.StandsError](err)
 		switch {
 		case u.irreversible[s] != nil, u.failed[s] != nil:
-		case errors.As(err, new(*reconcilers.RedoneError)):
+		case errors.As(err, new(*redoneError)):
 			u.irreversible[s], u.redone = &stepError{keyOfStep(s), err}, append(u.redone, s)
 		case cannotComeBack && !u.isFinished(i):
 			u.failed[s] = &undoError{s, stands.Err}
@@ -172,7 +173,7 @@ func (u *undoRequest) classify(errs map[*state.Step]error) {
 			u.failed[s] = &undoError{s, err}
 		default:
 			ranWhole := u.isFinished(i) || (u.cause.isWithinLeaf() && keyOfStep(s) != failedKey(u.failure))
-			if stays := reconcilers.Stays(s, ranWhole); stays != "" {
+			if stays := lastingEffects(s, ranWhole); stays != "" {
 				u.leftovers[s] = &stepError{keyOfStep(s), errors.New(stays)}
 			}
 		}
@@ -213,7 +214,7 @@ func (u *undoRequest) addToOutcome(leaf *state.LeafOutcome, s *state.Step) {
 	if leaf.UndoComplete == nil || *leaf.UndoComplete {
 		leaf.UndoComplete = new(u.isCompleteFor(s))
 	}
-	if (u.irreversible[s] != nil && reconcilers.WhyItStays(s) != nil) || slices.Contains(u.redone, s) {
+	if (u.irreversible[s] != nil && upgrade.WhyItStays(s) != nil) || slices.Contains(u.redone, s) {
 		leaf.Outcome = Kept
 	}
 	if err := u.failed[s]; err != nil {
@@ -252,7 +253,7 @@ func (u *undoRequest) journalResult(tx *state.Tx) error {
 // whyIrreversible returns the reason why one of the finished steps must stay applied, or nil if golem may undo all.
 func whyIrreversible(finished []*state.Step) error {
 	for _, s := range finished {
-		if why := reconcilers.WhyItStays(s); why != nil {
+		if why := upgrade.WhyItStays(s); why != nil {
 			return why
 		}
 	}
@@ -264,11 +265,11 @@ func (d *undoer) keepByProducts(steps []*state.Step) error {
 	for _, s := range steps {
 		for i := range s.Ledger {
 			c := &s.Ledger[i]
-			rec, ok := reconcilers.Reconcilers[c.Sort].(port.Lasting)
-			if !ok || c.Before != nil || c.After == nil {
+			isThere := port.TypeOf(c.Sort).ByProducts.There
+			if isThere == nil || c.Before != nil || c.After == nil {
 				continue
 			}
-			there, err := rec.There(d.world, c.After)
+			there, err := isThere(undoContext(), d.world, c.After)
 			if err != nil {
 				return fmt.Errorf("look whether %s is still there: %w", c.Resource, err)
 			}

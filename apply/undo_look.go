@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/readback"
 	"golem/state"
@@ -25,7 +24,7 @@ func newUndoLook(d *undoer, p *plan.Plan) undoLook {
 
 // newLook returns the Look for one undo.
 func (d *undoer) newLook() *readback.Look {
-	look := readback.NewLook(d.world, reconcilers.UndoNeeds)
+	look := readback.NewLook(d.world, port.UndoNeeds)
 	look.Restored = d.times.add
 	return look
 }

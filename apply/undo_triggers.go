@@ -7,10 +7,10 @@ import (
 	"slices"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/due"
+	"golem/reconcilers/verify/effect"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -30,7 +30,7 @@ type refiring struct {
 }
 
 // A failedTrigger is a trigger that could not be fired, and stays due. The id is empty if no trigger
-// has failed, but reconcilers.Flush or the start of a unit.
+// has failed, but flushTypes or the start of a unit.
 type failedTrigger struct {
 	id   due.ID
 	unit string // the system's unit, or ""
@@ -48,10 +48,10 @@ func (r refiring) run() {
 			key := leader.Glyph.Key
 			return t.Matches(key) && (ranNow[key] || r.ranBefore(key))
 		})
-		if stepperOf(t) != nil || (!leaderRan && !isRequestedBy(t, r.restored)) {
+		if firesAsStep(t) || (!leaderRan && !isRequestedBy(t, r.restored)) {
 			continue
 		}
-		unit := reconcilers.Services.UnitOf(t.Sort, t.Resource)
+		unit := port.UnitOf(t.Sort, t.Resource)
 		if unit == "" {
 			clear(served)
 		} else if served[[2]string{unit, t.Action}] {
@@ -95,10 +95,10 @@ func (u *undoRequest) recordRerun(g *scrolls.Glyph, err error) {
 }
 
 // failedRerun describes a removed command that failed on the restored files.
-func failedRerun(g *scrolls.Glyph, err error) reconcilers.NotInEffect {
-	line := reconcilers.CommandLine(g)
+func failedRerun(g *scrolls.Glyph, err error) effect.Finding {
+	line := port.TypeOfGlyph(g).Scripts.Line(g)
 	reason := fmt.Sprintf("It did not load the restored files (%s). Correct that, then run: %s", firstLineOf(err), line)
-	return reconcilers.NotInEffect{Key: string(g.Key), Reason: reason, Fix: line}
+	return effect.Finding{Key: string(g.Key), Reason: reason, Fix: line}
 }
 
 // describeFailedReruns returns "key: reason" for each command that failed when the undo ran it on the restored files.
@@ -131,7 +131,7 @@ func (x *executor) refireLeaf(ctx context.Context, leaf string, u *undoRequest, 
 	isRemoved := isUnmanagedIn(x.world)
 	for _, t := range own {
 		x.triggers.resetTrigger(t, u.steps)
-		hasNoWayBack := stepperOf(t) == nil && isRemoved(t) && !reconcilers.FiresInRollback(t.Glyph)
+		hasNoWayBack := !firesAsStep(t) && isRemoved(t) && !plan.FiresInRollback(t.Glyph)
 		if hasNoWayBack && hasFired(t.Glyph.Key) {
 			x.report.addIrreversibleCommand(leaf, t.Glyph)
 		}

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/due"
+	"golem/reconcilers/system/systemd"
 	"golem/scrolls"
 )
 
@@ -47,7 +47,7 @@ func (x *executor) recordUnitStart() {
 
 func (x *executor) awaitUnitsIfUsed(ctx context.Context, leaf string, key scrolls.Key) error {
 	isWatching := !x.world.Started.Empty() || !x.watch.apart.isEmpty()
-	if kind := reconcilers.KindOf(key.Kind()); !isWatching || kind == nil || !kind.UsesServices {
+	if kind := port.KindOf(key.Kind()); !isWatching || kind == nil || !kind.UsesServices {
 		return nil
 	}
 	return x.awaitUnits(ctx, leaf)
@@ -101,7 +101,7 @@ func (x *executor) awaitOwnUnits(ctx context.Context, leaf string) error {
 func (x *executor) restartUnit(ctx context.Context, u port.StartedUnit) error {
 	defer x.beginHostWrite()()
 	defer x.recordUnitStart()
-	return reconcilers.StartAgain(ctx, x.world, u)
+	return startAgain(ctx, x.world, u)
 }
 
 // closeNotes records that the units which the running leaf has restarted or reloaded have stayed up.
@@ -125,7 +125,7 @@ func closeRunning(ctx context.Context, w *port.World, units []*due.Unit) {
 		if !u.IsOpen() || slices.Contains(units[:i], u) {
 			continue
 		}
-		if isDown, err := reconcilers.UnitIsDown(ctx, w, u.Name); err == nil && !isDown {
+		if isDown, err := systemd.IsDown(ctx, w, u.Name); err == nil && !isDown {
 			u.Close()
 		}
 	}
@@ -150,7 +150,7 @@ func onlyWritesOrStops(batch []*port.Turn) bool {
 
 // awaitStops watches together that the units which the leaf has stopped stay down.
 func (x *executor) awaitStops(ctx context.Context, leaf string) error {
-	run := x.world.Host.Run
+	run := &x.world.Host.Run
 	stops := run.PendingStops
 	if len(stops) == 0 {
 		return nil
@@ -163,7 +163,7 @@ func (x *executor) awaitStops(ctx context.Context, leaf string) error {
 	defer x.events.beginActivity(Activity{Leaf: leaf, What: "watching that the stopped units stay down"})()
 	var key scrolls.Key
 	err := x.retry(ctx, leaf, "", func() error {
-		failed, err := reconcilers.Services.StayDown(ctx, x.world, units...)
+		failed, err := awaitStoppedUnits(ctx, x.world, units...)
 		if err != nil {
 			key = stops[failed].Key
 		}

@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/upgrade"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -154,7 +154,7 @@ func (x *executor) failUnproven(change *plan.Unproven, u *undoRequest, failure e
 		return
 	}
 	for _, s := range lost {
-		for _, part := range reconcilers.PartsOf(s) {
+		for _, part := range upgrade.PartsOf(s) {
 			x.report.undoneKeys[part.Key] = true
 			if r.byKey[part.Key] == nil {
 				r.Glyphs = append(r.Glyphs, GlyphReport{Key: string(part.Key), Op: part.Op, Outcome: RolledBack, verb: "change"})

@@ -7,19 +7,19 @@ import (
 	"strings"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
+	"golem/reconcilers/upgrade"
 	"golem/state"
 )
 
 // This file holds the special cases of an upgrade, which is otherwise a single-step run of port.UpgradeLineage.
 
 // upgradeOf returns the UpgradeRecord of a plan that upgrades packages or rolls an upgrade back, or else nil.
-func upgradeOf(p *plan.Plan) *reconcilers.UpgradeRecord {
+func upgradeOf(p *plan.Plan) *upgrade.Record {
 	if len(p.Leaves) != 1 || len(p.Leaves[0].Turns) != 1 {
 		return nil
 	}
-	return reconcilers.UpgradeOf(p.Leaves[0].Turns[0].Step)
+	return upgrade.RecordIn(p.Leaves[0].Turns[0].Step)
 }
 
 // An irreversibleError is a failure after which golem must not undo the leaf automatically.
@@ -50,8 +50,8 @@ func (r *Report) LacksOnlySources() bool { return r.lacksOnlySources }
 // reportUpgrade completes the report of an upgrade with its failed apt sources, its purged packages, and the warnings
 // after a rollback.
 func reportUpgrade(ctx context.Context, w *port.World, r *Report) {
-	upgrade := upgradeOf(r.Plan)
-	if upgrade == nil || !r.isCommitted {
+	record := upgradeOf(r.Plan)
+	if record == nil || !r.isCommitted {
 		return
 	}
 	for _, failed := range r.Plan.Upgrade.FailedSources {
@@ -61,21 +61,21 @@ func reportUpgrade(ctx context.Context, w *port.World, r *Report) {
 	if r.Outcome == Settled && len(upgradeGaps(r.Plan.Upgrade)) > 0 {
 		r.Outcome, r.lacksOnlySources = outcomePartial, true
 	}
-	for _, part := range upgrade.Parts() {
+	for _, part := range record.Parts() {
 		if slices.Contains(r.Plan.Upgrade.Purged, strings.Join(part.Key.Parts(), ":")) {
 			r.setGlyphOutcome(part.Leaf, part, Applied)
 		}
 	}
-	if r.failsWithOldVersions() && !upgrade.Back {
+	if r.failsWithOldVersions() && !record.Back {
 		r.Notes = append(r.Notes, "The host fails alike with the old versions, so the next upgrade tries the new ones again.")
 	}
-	if upgrade.Back && r.Outcome == RolledBack {
+	if record.Back && r.Outcome == RolledBack {
 		r.Remains = r.Remains[:0] // they describe the old versions
 	}
-	if upgrade.Back == (r.Outcome == RolledBack) {
+	if record.Back == (r.Outcome == RolledBack) {
 		return
 	}
-	text, err := reconcilers.WarnOfUpgrade(context.WithoutCancel(ctx), w, *upgrade)
+	text, err := upgrade.Warn(context.WithoutCancel(ctx), w, *record)
 	if err != nil {
 		text = fmt.Sprintf("unattended-upgrades may install these versions again; golem cannot tell: %v", err)
 	}

@@ -4,7 +4,8 @@ import (
 	"cmp"
 
 	"golem/plan"
-	"golem/reconcilers"
+	"golem/reconcilers/data/checkpoint"
+	"golem/reconcilers/upgrade"
 	"golem/scrolls"
 )
 
@@ -12,7 +13,7 @@ import (
 // version of its package instead, and the plan of `rollback --upgrade --data` finds the way to that version (ADR 0179).
 
 // setVersions gives checkpoints the versions that their packages have before a plan, if that is an upgrade or its rollback.
-func setVersions(p *plan.Plan, checkpoints ...*reconcilers.Checkpoint) {
+func setVersions(p *plan.Plan, checkpoints ...*checkpoint.Checkpoint) {
 	if upgrade := upgradeOf(p); upgrade != nil {
 		for _, c := range checkpoints {
 			c.Version = cmp.Or(upgrade.VersionBefore(c.Key), c.Version)
@@ -22,6 +23,6 @@ func setVersions(p *plan.Plan, checkpoints ...*reconcilers.Checkpoint) {
 
 // upgradeTarget returns the target for a move of an upgrade's checkpoints. Only a recovery uses its scroll: any other run has
 // one with the host's settings.
-func upgradeTarget(m *reconcilers.DataMove) *Target {
-	return &Target{Revision: m.Code, Scroll: reconcilers.UpgradeScroll(reconcilers.UpgradeWish{Back: true}, scrolls.BuiltinPolicy)}
+func upgradeTarget(m *checkpoint.Move) *Target {
+	return &Target{Revision: m.Code, Scroll: upgrade.Scroll(upgrade.Wish{Back: true}, scrolls.BuiltinPolicy)}
 }

@@ -5,8 +5,9 @@ import (
 	"time"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/systemd"
+	"golem/reconcilers/verify/effect"
 )
 
 // These are the waits of a leaf or an undo. For an open leaf, the others run meanwhile. For a leaf that runs alone, and
@@ -58,10 +59,10 @@ func (s *scheduler) beginUndo() (undone func()) {
 func (s *scheduler) awaitStarted(ctx context.Context, w *port.World, waited time.Duration) (port.StartedUnit, error) {
 	t := s.current
 	if t == nil {
-		return reconcilers.AwaitStarted(ctx, w, waited)
+		return awaitStarted(ctx, w, waited)
 	}
 	if waited < w.UpTime {
-		defer reconcilers.Services.Announce(w)()
+		defer systemd.System.AnnounceWatch(w, w.Started.Units)()
 	}
 	t.units, t.down = w.Started.Units, port.DownUnit{}
 	t.Watch(s.now()-waited, w.UpTime)
@@ -85,7 +86,7 @@ func (s *scheduler) awaitServers(ctx context.Context, upTime time.Duration) {
 	deadline := s.now() + min(upTime, longestWait)
 	for _, before := range t.Servers {
 		for pause := firstPause; before.Listens(); pause = min(2*pause, longestPause) {
-			server := reconcilers.Services.ServerOf(s.host, before.Unit)
+			server := effect.ServerOf(s.host, before.Unit)
 			if server.Replaces(before) {
 				break
 			}

@@ -5,11 +5,11 @@
 //
 // Where to look:
 //
-//   - One apply, from top to bottom: internal/runcmd/apply.go, then runner.execute in internal/runcmd/runner.go.
-//   - Where a plan is approved: approval.approve in internal/runcmd/approve.go.
+//   - One apply, from top to bottom: runcmd/apply.go, then runner.execute in runcmd/runner.go.
+//   - Where a plan is approved: approval.approve in runcmd/approve.go.
 //   - Where changes are made: apply/leaf.go. Where a failed leaf is undone: apply/leaf_undo.go.
 //   - To add a flag, add a field to the command's options struct and bind it in the Flags of its Spec. The flags of
-//     apply are in internal/runcmd/apply.go, and the global ones in internal/command/flags.go. --on forwards a new
+//     apply are in runcmd/apply.go, and the global ones in command/flags.go. --on forwards a new
 //     flag unless controllerFlags lists it. If the flag must act on a run with nothing to do, extend allowsCache.
 //
 // The commands are in these packages under internal:

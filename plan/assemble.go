@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -19,7 +18,7 @@ func (pl *planner) assembleLeaves() {
 		for len(planned) > 0 {
 			batch := planned[:1]
 			if planned[0].Step != nil {
-				batch = reconcilers.Batch(planned)
+				batch = Batch(planned)
 			}
 			pl.prepareBatch(leaf, batch)
 			planned = planned[len(batch):]
@@ -30,7 +29,7 @@ func (pl *planner) assembleLeaves() {
 }
 
 func (pl *planner) prepareBatch(leaf *Leaf, batch []*port.Turn) {
-	rec := reconcilers.Of(batch[0].Request)
+	rec := TypeOfRequest(batch[0].Request)
 	var acting []*port.Turn
 	failed := false
 	for _, t := range batch {
@@ -41,14 +40,14 @@ func (pl *planner) prepareBatch(leaf *Leaf, batch []*port.Turn) {
 		if pl.plan.sharedKeys != nil {
 			pl.World.Before = pl.sourceOrderFunc(pl.sharesIn(t))
 		}
-		if err := rec.Prepare(pl.World, t); err != nil {
+		if err := rec.Prepare(pl.Context, pl.World, t); err != nil {
 			pl.addTurnError(t.Request, err)
 			failed = true
 			continue
 		}
 		pl.World.AfterChanges = pl.World.AfterChanges || t.Acts
 		pl.World.AfterArrivals = pl.World.AfterArrivals || (t.Acts && len(t.Set) > 0)
-		pl.World.AfterPrograms = pl.World.AfterPrograms || reconcilers.FreesPorts(t)
+		pl.World.AfterPrograms = pl.World.AfterPrograms || freesPorts(t)
 		if t.Acts {
 			pl.World.Earlier = append(pl.World.Earlier, t)
 		}
@@ -66,7 +65,7 @@ func (pl *planner) prepareBatch(leaf *Leaf, batch []*port.Turn) {
 
 // planBatch lets the reconciler plan the combined effects of several turns, like the dependencies that apt installs.
 func (pl *planner) planBatch(batch []*port.Turn) {
-	if err := reconcilers.Of(batch[0].Request).PlanBatch(pl.Context, pl.World, batch); err != nil {
+	if err := TypeOfRequest(batch[0].Request).PlanBatch(pl.Context, pl.World, batch); err != nil {
 		pl.addTurnError(batch[port.TurnAt(err)].Request, err)
 	}
 }
@@ -139,7 +138,7 @@ func (pl *planner) planCleanup() {
 			}
 			r := t.Request
 			r.LastWave, r.Foreseen = true, nil
-			late, err := reconcilers.Reconcilers[t.Sort].Turn(pl.Context, pl.World, r)
+			late, err := port.TypeOf(t.Sort).Turn(pl.Context, pl.World, r)
 			if err != nil {
 				pl.addTurnError(r, err)
 				continue
@@ -148,13 +147,13 @@ func (pl *planner) planCleanup() {
 			turns = append(turns, late)
 		}
 	}
-	swept, err := reconcilers.Sweep(pl.Context, pl.World)
+	swept, err := Sweep(pl.Context, pl.World)
 	if err != nil {
 		pl.problems.replaceUnplaced(err)
 		return
 	}
 	turns = append(turns, swept...)
-	reconcilers.SortWave(turns)
+	SortWave(turns)
 	var acting []*port.Turn
 	for _, t := range turns {
 		t.Lineage = pl.Lineage
@@ -165,7 +164,7 @@ func (pl *planner) planCleanup() {
 		if t.Step != nil {
 			t.Step.Lineage = pl.Lineage
 		}
-		if err := reconcilers.Reconcilers[t.Sort].Prepare(pl.World, t); err != nil {
+		if err := port.TypeOf(t.Sort).Prepare(pl.Context, pl.World, t); err != nil {
 			pl.addTurnError(t.Request, err)
 			continue
 		}
@@ -179,7 +178,7 @@ func (pl *planner) planCleanup() {
 		}
 	}
 	for len(acting) > 0 {
-		batch := reconcilers.Batch(acting)
+		batch := Batch(acting)
 		pl.planBatch(batch)
 		acting = acting[len(batch):]
 	}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"slices"
 
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -85,7 +84,7 @@ func (p *Plan) renderAllFormats() []byte {
 // isFullyTraced reports whether every kind involved in the plan records all its reads in host.Trace.
 func (pl *planner) isFullyTraced() bool {
 	sorts := map[string]bool{port.UpgradeSort: true} // planning a scroll never reads the records of upgrades
-	for _, kind := range reconcilers.All {
+	for _, kind := range port.Kinds() {
 		sorts[kind.Sort] = sorts[kind.Sort] || kind.Traced
 	}
 	for _, e := range pl.snap.Ledger {
@@ -94,7 +93,7 @@ func (pl *planner) isFullyTraced() bool {
 		}
 	}
 	isTraced := func(g *scrolls.Glyph) bool {
-		kind := reconcilers.KindOf(g.Kind)
+		kind := port.KindOf(g.Kind)
 		return kind != nil && kind.Traced && sorts[kind.Of(g).Sort]
 	}
 	for _, was := range pl.plan.oldApplied {

@@ -8,7 +8,8 @@ import (
 	"time"
 
 	"golem/plan/layout"
-	"golem/reconcilers"
+	"golem/reconcilers/backup"
+	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/data/history"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -28,7 +29,7 @@ func (pl *planner) listCheckpoints() {
 			if upgrade, isUpgrade := t.Work.(port.UpgradeWork); isUpgrade {
 				pl.listUpgradeCheckpoints(t, upgrade)
 			}
-			if len(t.Set) == 0 || !reconcilers.WantsCheckpoint(pl.World, t.Set[0]) {
+			if len(t.Set) == 0 || !checkpoint.IsWanted(pl.World, t.Set[0]) {
 				continue
 			}
 			if err := pl.listCheckpoint(leaf.Path, t); err != nil {
@@ -46,14 +47,14 @@ func (pl *planner) listCheckpoint(leaf string, t *port.Turn) error {
 	if isIdle || isListed {
 		return nil
 	}
-	set, mayMigrate, err := reconcilers.DataOf(ctx, w, t)
+	set, mayMigrate, err := DataOf(ctx, w, t)
 	if err == nil {
-		err = reconcilers.CheckDatabases(ctx, w, set)
+		err = backup.CheckDatabases(ctx, w, set)
 	}
 	if err != nil || (!mayMigrate && !isTriggered) {
 		return err
 	}
-	set.Services = append(set.Services, reconcilers.ServicesFor(key, GlyphsOfLeaf(pl.Scroll, leaf))...)
+	set.Services = append(set.Services, checkpoint.ServicesFor(key, GlyphsOfLeaf(pl.Scroll, leaf))...)
 	return pl.listCopy(key, leaf, set)
 }
 
@@ -61,7 +62,7 @@ func (pl *planner) listCheckpoint(leaf string, t *port.Turn) error {
 func (pl *planner) listCopy(key scrolls.Key, leaf string, set port.DataSet) error {
 	ctx, w := pl.Context, pl.World
 	change := port.CheckpointChange{Key: key, Leaf: leaf, Action: port.CheckpointTake, Data: []port.SizedData{}, Stays: []string{}, Stops: []string{}}
-	store := reconcilers.CheckpointsIn(w)
+	store := backup.Checkpoints(w)
 	c, err := store.Survey(ctx, set)
 	switch {
 	case errors.As(err, new(*port.UnavailableError)): // the run may start the database's server first
@@ -88,11 +89,11 @@ func GlyphsOfLeaf(s *scrolls.Scroll, leaf string) []*scrolls.Glyph {
 }
 
 // listRestores describes the move of a rollback, which may be nil. It completes and checks a move that has not begun.
-func (pl *planner) listRestores(m *reconcilers.DataMove) error {
+func (pl *planner) listRestores(m *checkpoint.Move) error {
 	if m == nil {
 		return nil
 	}
-	store, isNew := reconcilers.CheckpointsIn(pl.World), m.Phase == ""
+	store, isNew := backup.Checkpoints(pl.World), m.Phase == ""
 	var names []string
 	for _, c := range m.Sources {
 		glyphs := slices.Clone(GlyphsOfLeaf(pl.Scroll, c.Leaf))
@@ -101,7 +102,7 @@ func (pl *planner) listRestores(m *reconcilers.DataMove) error {
 				glyphs = append(glyphs, a.Glyph)
 			}
 		}
-		own := slices.Compact(slices.Sorted(slices.Values(slices.Concat(c.Services, reconcilers.ServicesFor(c.Key, glyphs)))))
+		own := slices.Compact(slices.Sorted(slices.Values(slices.Concat(c.Services, checkpoint.ServicesFor(c.Key, glyphs)))))
 		stops, err := store.RunningOf(pl.Context, own)
 		if err != nil {
 			return err
@@ -121,7 +122,7 @@ func (pl *planner) listRestores(m *reconcilers.DataMove) error {
 	m.Services = slices.Compact(slices.Sorted(slices.Values(names)))
 	for _, leaf := range pl.plan.Leaves {
 		for _, t := range leaf.Turns {
-			if err := reconcilers.CheckEarlierCode(t); err != nil {
+			if err := checkEarlierCode(t); err != nil {
 				return err
 			}
 			pl.showRestart(t)
@@ -138,9 +139,9 @@ func (pl *planner) listRestores(m *reconcilers.DataMove) error {
 }
 
 // correctCaveats keeps the plan from saying that a triggered migration stays, if the move restores its data.
-func (pl *planner) correctCaveats(m *reconcilers.DataMove) {
+func (pl *planner) correctCaveats(m *checkpoint.Move) {
 	for _, d := range pl.plan.Due {
-		isRestored := slices.ContainsFunc(m.Sources, func(c *reconcilers.Checkpoint) bool { return c.Key == d.Glyph.Key })
+		isRestored := slices.ContainsFunc(m.Sources, func(c *checkpoint.Checkpoint) bool { return c.Key == d.Glyph.Key })
 		if !isRestored || d.Effect == nil || !d.runsCommand() {
 			continue
 		}
@@ -158,10 +159,10 @@ func (pl *planner) showRestart(t *port.Turn) {
 	}
 	g := t.Set[0]
 	isStopped := func(c port.CheckpointChange) bool {
-		return slices.ContainsFunc(reconcilers.ServiceNames(g), func(name string) bool { return slices.Contains(c.Stops, name) })
+		return slices.ContainsFunc(checkpoint.ServiceNames(g), func(name string) bool { return slices.Contains(c.Stops, name) })
 	}
 	if slices.ContainsFunc(pl.plan.Checkpoints, isStopped) {
-		reconcilers.ShowRestart(t)
+		showRestart(t)
 	}
 }
 
@@ -237,7 +238,7 @@ func DescribeAge(at, now time.Time) string {
 
 // noteUnfinishedMove says in Plan.Recovers that the run first ends the work of a killed checkpoint or move.
 func (pl *planner) noteUnfinishedMove() error {
-	store := reconcilers.CheckpointsOn(pl.World.Host)
+	store := checkpoint.StoreOn(pl.World.Host)
 	isOwnMove := pl.Back != nil && pl.Back.Move != nil && pl.Back.Move.Phase != ""
 	if isOwnMove || pl.snap.Busy != nil || !store.HasPending() {
 		return nil

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"golem/plan/firstboot"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -194,7 +193,7 @@ func (c selector) groupImplied(picks Picks, all []candidate) {
 	}
 	for _, n := range all {
 		together := []candidate{n}
-		for _, key := range reconcilers.Brings(n.glyph) {
+		for _, key := range port.BroughtKeys(n.glyph) {
 			if with := cmp.Or(at[key], at[state.Slot(key, n.leaf)]); with.glyph != nil {
 				together = append(together, with)
 			}

@@ -31,8 +31,8 @@
 //
 // # Output
 //
-// view.go and text.go render a plan as text, and json.go as JSON. Package internal/layout wraps and colours the text;
-// internal/markup produces HTML, Markdown and graphs. keys.go, revisions.go and backup_list.go print the journal.
+// view.go and text.go render a plan as text, and json.go as JSON. Package layout wraps and colours the text;
+// package markup produces HTML, Markdown and graphs. keys.go, revisions.go and backup_list.go print the journal.
 //
 // A saved plan (saved.go, saved_open.go) contains the scroll, its files, and hashes of each turn's observations and
 // actions (fingerprint.go). Applying it makes the plan again, and continues only if every hash matches.
@@ -43,6 +43,6 @@
 //   - All errors of a phase are reported together, each with its position in the scroll.
 //   - No text and no JSON shows a sensitive value.
 //
-// The tests in internal/enginetest use a file tree in memory (tree_test.go). The property tests of golem/apply plan and
+// The tests in enginetest use a file tree in memory (tree_test.go). The property tests of golem/apply plan and
 // run random scrolls, and the scripts in golem/e2e compare the printed text.
 package plan

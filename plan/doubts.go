@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/triggers"
 	"golem/scrolls"
@@ -35,7 +34,7 @@ func Doubts(s *scrolls.Scroll, applied []state.Applied) []Doubt {
 	all = append(all, shellWordDoubts(s)...)
 	var declared []declaredTrigger
 	for _, g := range s.Glyphs() {
-		for _, t := range reconcilers.Triggers(g) {
+		for _, t := range port.TriggersOf(g) {
 			if !slices.Contains(g.Secret, t.Argument()) {
 				declared = append(declared, declaredTrigger{t, g})
 			}

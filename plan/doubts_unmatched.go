@@ -9,7 +9,6 @@ import (
 
 	"github.com/agext/levenshtein"
 
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/triggers"
@@ -159,7 +158,7 @@ func (k *knownKeys) whyPatternIsUnmatched(t declaredTrigger, pattern string) str
 
 // isWatchedBy reports whether any trigger of g covers a key.
 func isWatchedBy(g *scrolls.Glyph, key scrolls.Key) bool {
-	return slices.ContainsFunc(reconcilers.Triggers(g), func(t port.Trigger) bool { return triggers.Of(t, g).Covers(key) })
+	return slices.ContainsFunc(port.TriggersOf(g), func(t port.Trigger) bool { return triggers.Of(t, g).Covers(key) })
 }
 
 // suggestKey returns the declared key that text probably meant: one that differs only in its kind prefix, or else the

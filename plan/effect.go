@@ -3,19 +3,19 @@ package plan
 import (
 	"strings"
 
-	"golem/reconcilers"
 	"golem/reconcilers/port"
+	"golem/reconcilers/verify/effect"
 	"golem/state"
 )
 
 // Forecast returns the prediction of which changed files will take effect. Package apply verifies it during the run.
-func (p *Plan) Forecast() *reconcilers.Forecast { return p.forecast }
+func (p *Plan) Forecast() *effect.Forecast { return p.forecast }
 
 // addOverdueTriggers creates the plan's forecast, and marks overdue triggers as pending. A trigger is overdue if an
 // earlier run changed a watched file before the trigger was declared, and the service has not loaded the file since.
 func (pl *planner) addOverdueTriggers() {
 	isEditable := pl.Back == nil && len(pl.Scroll.Leaves) > 0 && pl.Scroll.Source != "golem try"
-	forecast := reconcilers.NewForecast(pl.World, pl.snap.NotInEffect, pl.plan.PolicyAt("").IgnoredChecks(), isEditable)
+	forecast := effect.NewForecast(pl.World, pl.snap.NotInEffect, pl.plan.PolicyAt("").IgnoredChecks(), isEditable)
 	pl.plan.forecast = forecast
 	for _, t := range pl.plan.Triggers {
 		if !t.Left && !t.Removed && forecast.IsOverdue(pl.Context, pl.World, t.Trigger, t.Glyph, t.Resource) {
@@ -27,13 +27,13 @@ func (pl *planner) addOverdueTriggers() {
 // forecastOmittedTriggers tells the forecast of the omitted commands, and of the omitted restarts of running system units.
 func (pl *planner) forecastOmittedTriggers() {
 	for _, t := range pl.omittedTriggers {
-		omitted := reconcilers.OmittedTrigger{Trigger: t.Trigger, Key: t.Glyph.Key}
+		omitted := effect.Omitted{Trigger: t.Trigger, Key: t.Glyph.Key}
 		switch {
 		case t.runsCommand():
-			omitted.Command, omitted.Argv = reconcilers.CommandLine(t.Glyph), port.Strings(t.Glyph.Attrs, "run")
+			omitted.Command, omitted.Argv = port.TypeOfGlyph(t.Glyph).Scripts.Line(t.Glyph), port.Strings(t.Glyph.Attrs, "run")
 			pl.plan.forecast.AddOmitted(omitted)
 		case t.Sort == port.UnitSort:
-			effect, err := reconcilers.Reconcilers[t.Sort].(port.Firer).Foretell(pl.World, t.Glyph, t.Resource, t.Action)
+			effect, err := port.TypeOf(t.Sort).Triggers.Foretell(pl.Context, pl.World, t.Glyph, t.Resource, t.Action)
 			pl.problems.addUncounted(err)
 			if effect != nil {
 				omitted.Unit = effect.Unit
@@ -61,7 +61,7 @@ func (pl *planner) warnNotInEffect() {
 
 // NotInEffect formats the "Not in effect" section of a plan or report, or returns "" if there are no findings. A
 // suggested fix that is too long for one line wraps only between list items, so that it stays valid HCL.
-func (out *Printer) NotInEffect(all []reconcilers.NotInEffect) string {
+func (out *Printer) NotInEffect(all []effect.Finding) string {
 	if len(all) == 0 {
 		return ""
 	}

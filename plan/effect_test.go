@@ -4,7 +4,7 @@ import (
 	"io"
 	"testing"
 
-	"golem/reconcilers"
+	"golem/reconcilers/verify/effect"
 )
 
 func TestALongFixIsBrokenOnlyBetweenItsKeys(t *testing.T) {
@@ -14,7 +14,7 @@ func TestALongFixIsBrokenOnlyBetweenItsKeys(t *testing.T) {
         "file:/etc/app/second.conf",
         "file:/etc/app/a b",
       ]`} {
-		got := NewPrinter(io.Discard, Style{Width: width}).NotInEffect([]reconcilers.NotInEffect{{Key: "k", Reason: "Add: " + fix, Fix: fix}})
+		got := NewPrinter(io.Discard, Style{Width: width}).NotInEffect([]effect.Finding{{Key: "k", Reason: "Add: " + fix, Fix: fix}})
 		if got != "Not in effect\n  k  Add:\n      "+want+"\n" {
 			t.Errorf("at %d columns:\n%s", width, got)
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -55,11 +54,11 @@ type expansion struct {
 
 // appendExpanded appends the glyphs that g expands to, or g itself if g needs no expansion.
 func (x *expansion) appendExpanded(ctx context.Context, all []*scrolls.Glyph, g *scrolls.Glyph) ([]*scrolls.Glyph, error) {
-	expander := reconcilers.ExpanderOf(g.Kind)
-	if expander == nil {
+	kind := port.KindOf(g.Kind)
+	if kind == nil || port.TypeOf(kind.Sort).Expand == nil {
 		return append(all, g), nil
 	}
-	several, replaced, err := expander.Expand(ctx, x.world, g, x.appliedGlyphs())
+	several, replaced, err := port.TypeOf(kind.Sort).Expand(ctx, x.world, g, x.appliedGlyphs())
 	if err != nil {
 		return nil, fmt.Errorf("expand %s: %w", g.Key, err)
 	}
@@ -74,7 +73,7 @@ func (x *expansion) appendExpanded(ctx context.Context, all []*scrolls.Glyph, g 
 	}
 	for _, attrs := range several {
 		one := *g
-		one.Attrs, one.Key, one.MovedFrom = attrs, reconcilers.KindOf(g.Kind).KeyOf(attrs), ""
+		one.Attrs, one.Key, one.MovedFrom = attrs, port.KindOf(g.Kind).KeyOf(attrs), ""
 		if one.Key == g.Key { // the expansion includes g itself
 			all = append(all, g)
 		} else if by, taken := x.expandedFrom[one.Key]; !taken || by == g.Key { // several leaves may declare g

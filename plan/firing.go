@@ -3,7 +3,6 @@ package plan
 import (
 	"slices"
 
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/due"
 	"golem/scrolls"
@@ -15,12 +14,11 @@ func (t Trigger) dueID() due.ID { return due.ID{Leaf: t.Leaf, Name: t.Name()} }
 
 // unit returns the name of the unit that the trigger reloads or restarts, or "".
 func (t Trigger) unit() string {
-	stepper, hasSteps := reconcilers.Reconcilers[t.Sort].(port.TriggerStepper)
 	isOnUnit := t.Action == due.Reload || t.Action == due.Restart
-	if !isOnUnit || (hasSteps && stepper.FiresAsStep(t.Glyph)) {
+	if !isOnUnit || port.TypeOf(t.Sort).FiresAsStep(t.Glyph) {
 		return ""
 	}
-	if unit := reconcilers.Services.UnitOf(t.Sort, t.Resource); unit != "" {
+	if unit := port.UnitOf(t.Sort, t.Resource); unit != "" {
 		return unit
 	}
 	return port.ResourceName(t.Sort, t.Resource) // a user's unit

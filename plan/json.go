@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"golem/plan/firstboot"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/facts"
+	"golem/reconcilers/verify/effect"
 	"golem/state"
 )
 
@@ -48,8 +48,8 @@ type Document struct {
 	Upgrade       *port.Upgrade `json:"upgrade,omitempty"`
 	Warnings      []Warning     `json:"warnings,omitempty"`
 
-	Checkpoints []port.CheckpointChange   `json:"checkpoints,omitempty"`
-	NotInEffect []reconcilers.NotInEffect `json:"not_in_effect"`
+	Checkpoints []port.CheckpointChange `json:"checkpoints,omitempty"`
+	NotInEffect []effect.Finding        `json:"not_in_effect"`
 
 	WaitsForBoot []firstboot.Item `json:"waits_for_boot,omitempty"`
 }
@@ -62,7 +62,7 @@ type Remaining struct {
 
 // RemainingOf describes the by-product, like a package's dependency, that t leaves on the host, or returns nil.
 func RemainingOf(t *port.Turn) *Remaining {
-	if byProduct := reconcilers.TellByProduct(t); byProduct != nil && byProduct.Op == state.Noop {
+	if byProduct := TellByProduct(t); byProduct != nil && byProduct.Op == state.Noop {
 		return &Remaining{validUTF8(byProduct.Name), validUTF8(byProduct.Why)}
 	}
 	return nil
@@ -141,7 +141,7 @@ func (p *Plan) Outline() Document {
 		Updates: len(p.Updates), Due: []string{}, Recovers: p.Recovers, Busy: p.Busy, Pending: p.Pending.JSON(),
 		LeftOut: p.excludedByUser(), Unplanned: p.Unplanned, LostRuns: p.Lost, Needs: p.leafNeeds(), Data: p.Data, Reboot: p.Reboot, Units: unitsJSON(p.Effects(), p.actionCounts()), Summary: p.Summary(), Unknown: []string{}, ByProducts: []string{},
 		Remains: []Remaining{}, Reboots: p.Reboots, Paused: p.Paused, Upgrade: p.Upgrade, Warnings: p.Warnings, Backups: p.listBackups(),
-		NotInEffect: append([]reconcilers.NotInEffect{}, p.NotInEffect...), Checkpoints: p.Checkpoints, WaitsForBoot: p.WaitsForBoot,
+		NotInEffect: append([]effect.Finding{}, p.NotInEffect...), Checkpoints: p.Checkpoints, WaitsForBoot: p.WaitsForBoot,
 	}
 	d.Triggered, d.Checks = p.dueJSON()
 	if p.Back != 0 {

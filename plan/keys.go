@@ -8,7 +8,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -101,8 +100,8 @@ func newKeyDoc(snap *state.Snapshot, applied state.Applied, secrets *scrolls.Sec
 		}
 	}
 	if rec := snap.Records[host.RecordKey(applied.Sort, applied.Resource)]; rec != nil {
-		d.Found, d.original = redactJSON(secrets, reconcilers.FoundShown(rec)), secrets.Redact(reconcilers.FoundText(rec))
-		for _, change := range reconcilers.ChangesOf(rec, snap.Ledger) {
+		d.Found, d.original = redactJSON(secrets, foundShown(rec)), secrets.Redact(foundText(rec))
+		for _, change := range sideEffectsOf(rec, snap.Ledger) {
 			d.Changes = append(d.Changes, secrets.Redact(change))
 		}
 		for _, layer := range rec.Layers {
@@ -114,7 +113,7 @@ func newKeyDoc(snap *state.Snapshot, applied state.Applied, secrets *scrolls.Sec
 
 func redactedAttrs(g *scrolls.Glyph, secrets *scrolls.Secrets) map[string]any {
 	attrs := port.Fields(redactValue(secrets, map[string]any(g.Attrs)))
-	for _, name := range reconcilers.HiddenAttrs(g) {
+	for _, name := range port.HiddenAttrs(g) {
 		entries, isMap := attrs[name].(map[string]any)
 		hidesAll := g.Attrs["sensitive"] == true || g.SecretEntries[name] == nil
 		if isMap && !hidesAll {

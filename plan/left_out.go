@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -83,7 +82,7 @@ func (pl *planner) isCompleteAfterRun(leaf *scrolls.Leaf) bool {
 	for _, g := range leaf.Glyphs {
 		id := pl.plan.declarationID(g.Key, g.Leaf)
 		declared[id] = true
-		isApplied := func(a *state.Applied) bool { return a.Key == id && reconcilers.CID(a.Glyph) == reconcilers.CID(g) }
+		isApplied := func(a *state.Applied) bool { return a.Key == id && port.CID(a.Glyph) == port.CID(g) }
 		if !pl.selection[id] && !slices.ContainsFunc(pl.appliedByLeaf[leaf.Path], isApplied) {
 			return false
 		}
@@ -103,13 +102,13 @@ func (pl *planner) rejectReplacingExcluded() {
 	for _, a := range pl.applied {
 		k := pl.plan.sharedKeys[a.Key]
 		stays := !pl.selection.Has(a.Key) || (k != nil && !k.isRemoved())
-		if stays && reconcilers.Occupies(a.Glyph) {
+		if stays && port.Occupies(a.Glyph) {
 			held[host.RecordKey(a.Sort, a.Resource)] = a.Key
 		}
 	}
 	for _, g := range pl.selectedGlyphs {
-		was, taken := held[host.RecordKey(reconcilers.FormOf(g).Sort, pl.locations[g].Resource)]
-		if taken && was != g.Key && reconcilers.Occupies(g) {
+		was, taken := held[host.RecordKey(port.FormOf(g).Sort, pl.locations[g].Resource)]
+		if taken && was != g.Key && port.Occupies(g) {
 			pl.addDiagnostic(g, scrolls.Problem{
 				Summary: "Glyph replaces an excluded glyph",
 				Detail:  fmt.Sprintf("%s replaces %s, which golem manages and this run leaves out. Include both, or neither.", g.Key, was),

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"golem/plan/firstboot"
-	"golem/reconcilers"
+	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/due"
 	"golem/reconcilers/system/facts"
@@ -44,7 +44,7 @@ type Back struct {
 	// these steps stopped.
 	Since []*state.Step
 	// Move is set if the rollback restores data, too. Make completes a move that has not begun.
-	Move *reconcilers.DataMove
+	Move *checkpoint.Move
 }
 
 // A planner holds the intermediate state of Make.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"golem/reconcilers"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -20,7 +20,7 @@ type localGlyph struct {
 }
 
 func isLocal(g *scrolls.Glyph) bool {
-	kind := reconcilers.KindOf(g.Kind)
+	kind := port.KindOf(g.Kind)
 	return kind != nil && kind.Local
 }
 
@@ -38,7 +38,7 @@ func (g localGlyph) names() []string {
 }
 
 func (g localGlyph) hasContentOf(other localGlyph) bool {
-	return g.Kind == other.Kind && reconcilers.CID(g.Glyph) == reconcilers.CID(other.Glyph)
+	return g.Kind == other.Kind && port.CID(g.Glyph) == port.CID(other.Glyph)
 }
 
 // isTwinOf reports whether two glyphs differ only in the path of their module.

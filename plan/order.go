@@ -3,7 +3,7 @@ package plan
 import (
 	"slices"
 
-	"golem/reconcilers"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -49,7 +49,7 @@ func (p *Plan) Order(stays func(key scrolls.Key, leaf string) bool) []scrolls.Ke
 		}
 	}
 	for i, a := range p.oldApplied {
-		if _, ok := leafOf[a.Key]; reconcilers.UndoNeeds(a.Glyph) && (left[a.Key] || ok) {
+		if _, ok := leafOf[a.Key]; port.UndoNeeds(a.Glyph) && (left[a.Key] || ok) {
 			order = movePredecessorsBefore(order, p.oldApplied[:i], a.Key)
 		}
 	}
@@ -61,7 +61,7 @@ func (p *Plan) Order(stays func(key scrolls.Key, leaf string) bool) []scrolls.Ke
 func movePredecessorsBefore(order []scrolls.Key, before []*state.Applied, key scrolls.Key) []scrolls.Key {
 	free := map[scrolls.Key]bool{}
 	for _, a := range before {
-		free[a.Key] = !reconcilers.UndoNeeds(a.Glyph)
+		free[a.Key] = !port.UndoNeeds(a.Glyph)
 	}
 	at := slices.Index(order, key)
 	var moved, rest []scrolls.Key

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"golem/reconcilers"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -89,5 +89,5 @@ func isChangedBy(use scrolls.OutputUse, old, g *scrolls.Glyph) bool {
 		old = old.Shares[i].Glyph
 	}
 	isSameOutput := use.Hash != "" && slices.Contains(old.Uses, use)
-	return !isSameOutput && !reflect.DeepEqual(old.Attrs[use.Attr], g.Attrs[use.Attr]) && reconcilers.CID(old) != reconcilers.CID(g)
+	return !isSameOutput && !reflect.DeepEqual(old.Attrs[use.Attr], g.Attrs[use.Attr]) && port.CID(old) != port.CID(g)
 }

@@ -6,7 +6,6 @@ import (
 	"math"
 	"slices"
 
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
@@ -147,7 +146,7 @@ func takeRemovals(leaves []leafTurns, at int) []removal {
 	}
 	slices.SortStableFunc(now, func(a, b removal) int { return cmp.Compare(b.oldPosition, a.oldPosition) })
 	now = slices.DeleteFunc(now, func(r removal) bool { return postponeRemoval(leaves, at, r) })
-	return reconcilers.SortUndos(now, func(r removal) reconcilers.Undo { return undoOf(r.Turn) })
+	return SortUndos(now, func(r removal) Undo { return undoOf(r.Turn) })
 }
 
 // forbidsEarlyRemoval reports whether r must wait for its own leaf: it has remove_early = false, and the leaf still
@@ -186,6 +185,6 @@ func postponeRemoval(leaves []leafTurns, at int, r removal) bool {
 	return false
 }
 
-func undoOf(t *port.Turn) reconcilers.Undo {
-	return reconcilers.Undo{Sort: t.Sort, Resource: t.Resource, Glyphs: slices.Collect(maps.Values(t.Drop))}
+func undoOf(t *port.Turn) Undo {
+	return Undo{Sort: t.Sort, Resource: t.Resource, Glyphs: slices.Collect(maps.Values(t.Drop))}
 }

@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"golem/plan/firstboot"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/due"
 	"golem/reconcilers/system/facts"
+	"golem/reconcilers/verify/effect"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -55,7 +55,7 @@ type Head struct {
 	// DataUndo is the command that brings back the data which the restored checkpoints displace.
 	DataUndo string `json:"DataUndo,omitempty"`
 	// NotInEffect lists the changed files that no service will load, or that the program they configure ignores.
-	NotInEffect []reconcilers.NotInEffect `json:"NotInEffect,omitempty"`
+	NotInEffect []effect.Finding `json:"NotInEffect,omitempty"`
 }
 
 // A Plan lists the changes that a run will make, leaf by leaf, in execution order.
@@ -95,7 +95,7 @@ type Plan struct {
 	completeLeaves   map[string]bool // leaves that fully match the scroll after the run
 	policies         map[string]scrolls.Policy
 	secrets          *scrolls.Secrets
-	forecast         *reconcilers.Forecast
+	forecast         *effect.Forecast
 	hasBreaks        bool
 	postponed        []due.ID               // see planner.postponeLeftTriggers
 	unprovenCauses   map[due.ID][]due.Cause // by trigger

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/upgrade"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -118,18 +118,18 @@ func (pl *planner) simulateRecovery() error {
 	}
 	pl.snap.Applied, pl.snap.Records = slices.Clone(pl.snap.Applied), maps.Clone(pl.snap.Records)
 	for _, step := range slices.Backward(steps) {
-		if why := reconcilers.WhyItStays(step); why != nil && step.Status == state.Done {
+		if why := upgrade.WhyItStays(step); why != nil && step.Status == state.Done {
 			recovery.keepReason = why
 			continue
 		}
-		if upgrade := reconcilers.UpgradeOf(step); upgrade != nil {
+		if upgrade := upgrade.RecordIn(step); upgrade != nil {
 			recovery.mayConvertData = len(upgrade.Converts) > 0
 		}
 		if !slices.Contains(recovery.Leaves, step.Leaf) {
 			recovery.Leaves = append(recovery.Leaves, step.Leaf)
 		}
-		if rec := reconcilers.OfStep(step); rec != nil {
-			if err := rec.Foresee(pl.World, step); err != nil {
+		if rec := TypeOfStep(step); rec.Reconciler != nil {
+			if err := rec.Foresee(pl.Context, pl.World, step); err != nil {
 				return err
 			}
 		}
@@ -137,8 +137,8 @@ func (pl *planner) simulateRecovery() error {
 		for _, change := range step.Ledger {
 			setOrDelete(pl.snap.Ledger, host.RecordKey(change.Sort, change.Resource), change.Before)
 		}
-		recovery.mayDropUndo = recovery.mayDropUndo || reconcilers.HasUndoScript(step)
-		parts := reconcilers.PartsOf(step)
+		recovery.mayDropUndo = recovery.mayDropUndo || port.TypeOf(step.Sort).HasUndoScripts()
+		parts := upgrade.PartsOf(step)
 		if recovery.Owed && len(parts) == 0 { // a by-product's step has no glyphs, so list its resource
 			recovery.Keys = append(recovery.Keys, scrolls.Key(step.Resource))
 		}

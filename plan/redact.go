@@ -6,7 +6,6 @@ import (
 	"reflect"
 	"slices"
 
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -48,7 +47,7 @@ func addGlyphSecrets(secrets *scrolls.Secrets, glyphs ...*scrolls.Glyph) {
 			continue
 		}
 		secrets.Add(g)
-		for _, name := range reconcilers.HiddenAttrs(g)[len(g.Secret):] { // attributes that the kind always hides
+		for _, name := range port.HiddenAttrs(g)[len(g.Secret):] { // attributes that the kind always hides
 			secrets.AddText(port.Str(g.Attrs, name))
 		}
 	}
@@ -192,7 +191,7 @@ func (pl *planner) hostIsSecret() bool {
 		if g == nil || len(g.Secret) == 0 {
 			return false
 		}
-		kind := reconcilers.KindOf(g.Kind)
+		kind := port.KindOf(g.Kind)
 		return kind != nil && slices.Contains(g.Secret, kind.LabelAttr) && port.Str(g.Attrs, kind.LabelAttr) == pl.Host
 	}
 	return slices.ContainsFunc(pl.allGlyphs, names) || slices.ContainsFunc(pl.snap.Applied, func(a state.Applied) bool { return names(a.Glyph) })
@@ -208,7 +207,7 @@ func (p *Plan) redactor() *scrolls.Secrets {
 
 // describeByProduct returns the redacted description of a turn's by-product; nil if there is none.
 func (p *Plan) describeByProduct(t *port.Turn) *port.ByProduct {
-	byProduct := reconcilers.TellByProduct(t)
+	byProduct := TellByProduct(t)
 	if byProduct != nil {
 		byProduct.Name, byProduct.Why = p.redactor().Redact(byProduct.Name), p.redactor().Redact(byProduct.Why)
 		byProduct.Obstacle = p.redactor().Redact(byProduct.Obstacle)

@@ -4,7 +4,6 @@ import (
 	"math"
 	"slices"
 
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -84,7 +83,7 @@ func (pl *planner) groupByResource() {
 		if g.MovedFrom != "" && (share == nil || movedTo[g.MovedFrom] == nil) {
 			movedTo[g.MovedFrom] = g
 		}
-		sort, spot := reconcilers.FormOf(g).Sort, pl.locations[g]
+		sort, spot := port.FormOf(g).Sort, pl.locations[g]
 		w := pl.resourceFor(sort, spot.Resource).taskFor(pl.leafIndex[g.Leaf])
 		if len(w.Set) == 0 {
 			w.position = i
@@ -122,13 +121,13 @@ func (pl *planner) groupByResource() {
 func (pl *planner) markManaged(sort, resource string, g *scrolls.Glyph) {
 	name := port.ResourceName(sort, resource)
 	pl.plan.managedGlyphs[g.Key] = g
-	for _, at := range append(reconcilers.Writes(g), name) {
+	for _, at := range append(port.WrittenFiles(g), name) {
 		pl.plan.keysByResource[at] = append(pl.plan.keysByResource[at], g.Key)
 	}
-	if reconcilers.NeedsPlace(g) {
+	if port.NeedsPlace(g) {
 		pl.plan.neededPaths = append(pl.plan.neededPaths, name)
 	}
-	pl.plan.neededPaths = append(pl.plan.neededPaths, reconcilers.Keeps(pl.World, resource, g)...)
+	pl.plan.neededPaths = append(pl.plan.neededPaths, port.KeptPaths(pl.World, resource, g)...)
 }
 
 // followMovedResource handles a glyph that is no longer declared, and whose resource has moved since it was applied. It
@@ -162,14 +161,14 @@ func (pl *planner) scheduleRemoval(was state.Applied, now, next *scrolls.Glyph) 
 		leaf = pl.leafIndex[next.Leaf] // replace the old key with the new one in a single turn
 	}
 	if isBase(was.Glyph) && was.Glyph.OnUndeclare != "leave" {
-		leaf = min(leaf, pl.firstObstructedLeaf(r, reconcilers.FormOf(was.Glyph).Base.Type))
+		leaf = min(leaf, pl.firstObstructedLeaf(r, port.FormOf(was.Glyph).Base.Type))
 	}
 	task := r.taskFor(leaf)
 	if len(task.Set) == 0 {
 		task.position = min(task.position, pl.oldPosition(was.Key))
 	}
 	isUndeclared := now == nil && !isRenamed
-	if isUndeclared && (was.Glyph.OnUndeclare == "leave" || reconcilers.SuccessorOf(pl.World, was.Glyph) != nil) {
+	if isUndeclared && (was.Glyph.OnUndeclare == "leave" || successorOf(pl.World, was.Glyph) != nil) {
 		putLazy(&task.abandon, was.Key, was.Glyph)
 		return
 	}
@@ -186,7 +185,7 @@ func (pl *planner) scheduleRemoval(was state.Applied, now, next *scrolls.Glyph) 
 // the glyph's own leaf. On a resource that can hold several glyphs, it counts as a replacement only if both glyphs are
 // bases (a whole file, directory or link).
 func (r *resource) leafForRemoval(was state.Applied, own int) int {
-	shared := reconcilers.Shared(was.Sort)
+	shared := port.TypeOf(was.Sort).IsShared
 	if shared && !isBase(was.Glyph) {
 		return own
 	}
@@ -239,11 +238,11 @@ func (r *resource) removeEditsWithBase() {
 	}
 }
 
-func isBase(g *scrolls.Glyph) bool { return reconcilers.FormOf(g).IsBase() }
+func isBase(g *scrolls.Glyph) bool { return port.FormOf(g).IsBase() }
 
 // isMetadataOnly reports whether g sets only a file's mode or owner. A record lists such glyphs before content edits.
 func isMetadataOnly(sort string, g *scrolls.Glyph) bool {
-	return sort == port.PathSort && !isBase(g) && reconcilers.FormOf(g).Edit == nil
+	return sort == port.PathSort && !isBase(g) && port.FormOf(g).Edit == nil
 }
 
 func hasBase(glyphs map[scrolls.Key]*scrolls.Glyph) bool {
@@ -261,7 +260,7 @@ func (task *leafTask) changesBase(record *state.Record) bool {
 		if record == nil {
 			return isBase(g)
 		}
-		if reconcilers.KindOf(g.Kind).Edit != nil { // fast path: an edit is never a base, and a file may have thousands
+		if port.KindOf(g.Kind).Edit != nil { // fast path: an edit is never a base, and a file may have thousands
 			return false
 		}
 		at := slices.IndexFunc(record.Layers, func(l state.Layer) bool { return l.Key == g.Key })

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -25,7 +24,7 @@ func (pl *planner) scheduleEarlyUndos() {
 			continue
 		}
 		old := r.record.Layers[0].Glyph
-		kind := reconcilers.KindOf(old.Kind)
+		kind := port.KindOf(old.Kind)
 		if kind == nil || kind.UndoesFirst == nil {
 			continue
 		}
@@ -81,7 +80,7 @@ func (p *Plan) Undeclared() []*state.Applied {
 func (pl *planner) warnOfBrokenUndos() {
 	var commands []*scrolls.Glyph
 	for _, g := range pl.plan.managedGlyphs {
-		if reconcilers.UndoNeeds(g) {
+		if port.UndoNeeds(g) {
 			commands = append(commands, g)
 		}
 	}

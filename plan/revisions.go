@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"golem/plan/layout"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
+	"golem/reconcilers/upgrade"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -214,13 +214,13 @@ func ShowRevision(r *state.Revision, steps []*state.Step, previous *state.Revisi
 		doc.Against = fmt.Sprintf("%s@%d", previous.Lineage, previous.Number)
 	}
 	for _, s := range steps {
-		for _, part := range reconcilers.PartsOf(s) {
+		for _, part := range upgrade.PartsOf(s) {
 			if part.New != nil {
 				part.Leaf = s.Leaf // part.Leaf is a shared key's first leaf; show the leaf that changed it
 			}
 			doc.Changes = append(doc.Changes, RevisionChange{
 				Leaf: part.Leaf, Key: string(part.Key), Op: part.Op, Changed: part.Changed, Reason: validUTF8(secrets.Redact(part.Reason)), Status: s.Status,
-				Description: secrets.Redact(reconcilers.Description(cmp.Or(part.New, part.Old))),
+				Description: secrets.Redact(port.DescriptionOf(cmp.Or(part.New, part.Old))),
 			})
 		}
 	}

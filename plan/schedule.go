@@ -3,7 +3,6 @@ package plan
 import (
 	"slices"
 
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/due"
 	"golem/scrolls"
@@ -120,7 +119,7 @@ func (pl *planner) foretell(d *Due, waiting Trigger) bool {
 	if d.Action != due.Restart && pl.queue.NeedsRestart(waiting.dueID()) {
 		d.Action, d.Because, d.isCause = due.Restart, nil, nil
 	}
-	effect, err := reconcilers.Reconcilers[d.Sort].(port.Firer).Foretell(pl.World, d.Glyph, d.Resource, d.Action)
+	effect, err := port.TypeOf(d.Sort).Triggers.Foretell(pl.Context, pl.World, d.Glyph, d.Resource, d.Action)
 	d.Effect = effect
 	pl.problems.addUncounted(err)
 	return err == nil
@@ -138,7 +137,7 @@ func (pl *planner) serve(d *Due, waiting Trigger) {
 	}
 	d.Serves = append(d.Serves, pl.queue.Serve(id, d.Action)...)
 	if len(d.Because) > 0 {
-		d.firstCause = reconcilers.Description(pl.plan.InForce(d.Because[0]))
+		d.firstCause = port.DescriptionOf(pl.plan.InForce(d.Because[0]))
 	}
 	if d.Effect != nil {
 		d.Effect.Key, d.Effect.Reason = d.Glyph.Key, port.JoinReasons(d.reason(), d.Effect.Reason)

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strconv"
 
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -86,12 +85,12 @@ func contradictionProblem(k *sharedKey, lineage, leaf, attr string) scrolls.Prob
 // link in place of a file.
 func (pl *planner) rejectReplacingShared() {
 	for _, k := range pl.sortedSharedKeys() {
-		if len(k.Declared) > 0 || !k.Was.HasForeignShare() || !reconcilers.Occupies(k.Was) {
+		if len(k.Declared) > 0 || !k.Was.HasForeignShare() || !port.Occupies(k.Was) {
 			continue
 		}
 		for _, g := range pl.selectedGlyphs {
-			isSameResource := pl.locations[g].Resource == k.applied.Resource && reconcilers.FormOf(g).Sort == k.applied.Sort
-			if isSameResource && reconcilers.Occupies(g) {
+			isSameResource := pl.locations[g].Resource == k.applied.Resource && port.FormOf(g).Sort == k.applied.Sort
+			if isSameResource && port.Occupies(g) {
 				pl.addDiagnostic(g, scrolls.Problem{
 					Summary: "Key belongs to another scroll",
 					Detail:  fmt.Sprintf("This would replace %s, which is also managed by %s. Remove it there first.", k.key, pl.otherScrolls(k)),

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"golem/internal/pattern"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/facts"
 	"golem/reconcilers/verify/checks"
@@ -68,7 +67,7 @@ func shellWordDoubts(s *scrolls.Scroll) (all []Doubt) {
 	}
 	for _, leaf := range s.Leaves {
 		for _, g := range leaf.Glyphs {
-			if kind := reconcilers.KindOf(g.Kind); kind != nil {
+			if kind := port.KindOf(g.Kind); kind != nil {
 				add(g, g, kind.Attrs)
 			}
 		}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/due"
@@ -90,7 +89,7 @@ func (d *Due) lastLeaf() string {
 // calls listRemovedTriggers.
 func (pl *planner) listTriggers() {
 	for _, g := range pl.allGlyphs {
-		if reconcilers.KindOf(g.Kind).Triggers == nil {
+		if port.KindOf(g.Kind).Triggers == nil {
 			continue
 		}
 		leaf, resource := g.Leaf, pl.locations[g].Resource
@@ -118,11 +117,11 @@ func (pl *planner) listTriggers() {
 }
 
 func (pl *planner) newTrigger(t port.Trigger, leaf string, g *scrolls.Glyph, resource string) Trigger {
-	return Trigger{Trigger: t, Leaf: leaf, Glyph: g, Sort: reconcilers.FormOf(g).Sort, Resource: resource, Left: !pl.selection.Has(g.Key)}
+	return Trigger{Trigger: t, Leaf: leaf, Glyph: g, Sort: port.FormOf(g).Sort, Resource: resource, Left: !pl.selection.Has(g.Key)}
 }
 
 func (pl *planner) addTriggers(g *scrolls.Glyph, leaf, resource string) {
-	for _, t := range reconcilers.Triggers(g) {
+	for _, t := range port.TriggersOf(g) {
 		pl.plan.Triggers = append(pl.plan.Triggers, pl.newTrigger(t, leaf, g, resource))
 	}
 }
@@ -181,7 +180,7 @@ func (t Trigger) DueBody(isLive bool) json.RawMessage {
 func triggerOfRemovedGlyph(d state.Due) *Trigger {
 	i := strings.LastIndexByte(d.Name, ' ')
 	key, trigger := scrolls.Key(d.Name[:max(i, 0)]), port.Trigger{Action: d.Name[i+1:]}
-	kind := reconcilers.KindOf(key.Kind())
+	kind := port.KindOf(key.Kind())
 	var body dueBody
 	switch {
 	case kind == nil:

@@ -1,13 +1,13 @@
 package plan
 
 import (
+	"cmp"
 	"maps"
 	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
 
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -18,7 +18,7 @@ func (pl *planner) locateResources() {
 	pl.locations = map[*scrolls.Glyph]port.Spot{}
 	bySort := map[string][]*scrolls.Glyph{}
 	for _, g := range pl.World.Glyphs {
-		sort := reconcilers.FormOf(g).Sort
+		sort := port.FormOf(g).Sort
 		bySort[sort] = append(bySort[sort], g)
 	}
 	gone := map[string][]port.Gone{}
@@ -30,8 +30,9 @@ func (pl *planner) locateResources() {
 			gone[a.Sort] = append(gone[a.Sort], port.Gone{Applied: a, Record: pl.snap.Records[host.RecordKey(a.Sort, a.Resource)]})
 		}
 	}
-	for _, sort := range slices.Sorted(maps.Keys(reconcilers.Reconcilers)) {
-		spots, problems, err := reconcilers.Reconcilers[sort].Locate(pl.Context, pl.World, bySort[sort], gone[sort])
+	for _, t := range slices.SortedFunc(slices.Values(port.Types()), func(a, b *port.ResourceType) int { return cmp.Compare(a.Name, b.Name) }) {
+		sort := t.Name
+		spots, problems, err := t.Locate(pl.Context, pl.World, bySort[sort], gone[sort])
 		if err != nil {
 			pl.problems.add(err)
 		}
@@ -48,7 +49,7 @@ func (pl *planner) locateResources() {
 		}
 	}
 	pl.copySharedLocations()
-	for _, problem := range reconcilers.Review(pl.Context, pl.World, pl.World.Glyphs) {
+	for _, problem := range review(pl.Context, pl.World, pl.World.Glyphs) {
 		pl.addDiagnostic(problem.Glyph, problem.Problem, problem.Other)
 		if problem.ForNow {
 			pl.problems.markUnavailable(problem.Glyph.Key)
@@ -113,7 +114,7 @@ func (pl *planner) planResourceTurns(w *port.World, res *resource) (port.Request
 		}
 		for _, r := range task.appendRequests(make([]port.Request, 0, 1), common, set) {
 			r.Record, r.Foreseen, r.Previous = record, foreseen, previous
-			t, err := reconcilers.Of(r).Turn(pl.Context, w, r)
+			t, err := TypeOfRequest(r).Turn(pl.Context, w, r)
 			if err != nil && task.canDeferToLaterLeaf() {
 				isDeferred = true
 				continue

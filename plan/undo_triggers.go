@@ -3,7 +3,6 @@ package plan
 import (
 	"slices"
 
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/triggers"
@@ -16,7 +15,7 @@ import (
 //
 // The two lists hold the triggers from both sides of the undo, each in its scroll's order. A trigger watches the keys of
 // both sides. Where the orders differ, the first list decides. isRemoved reports whether the undo removes a trigger's
-// glyph. Such a trigger fires only if reconcilers.FiresInRollback allows it.
+// glyph. Such a trigger fires only if FiresInRollback allows it.
 func UndoTriggers(first, second []Trigger, isRemoved func(Trigger) bool) []Trigger {
 	var all []Trigger
 	merge := func(t Trigger, at int) int {
@@ -25,7 +24,7 @@ func UndoTriggers(first, second []Trigger, isRemoved func(Trigger) bool) []Trigg
 			return i
 		}
 		t.Removed = isRemoved(t)
-		if !t.Removed || reconcilers.FiresInRollback(t.Glyph) {
+		if !t.Removed || FiresInRollback(t.Glyph) {
 			all = slices.Insert(all, at, t)
 		}
 		return at
@@ -66,21 +65,21 @@ func (pl *planner) listRemovedTriggers() {
 }
 
 func (t Trigger) firesOnUndeclare() bool {
-	return t.Action == "reload" && reconcilers.FiresLast(t.Glyph)
+	return t.Action == "reload" && port.TypeOfGlyph(t.Glyph).Triggers.FiresLast
 }
 
 // appliedTriggers returns the triggers of the glyphs that the run removes, in the order of the last applied scroll. In
 // a rollback it includes the applied triggers of the glyphs that stay.
 func (pl *planner) appliedTriggers() (all []Trigger) {
 	for i, was := range pl.plan.oldApplied {
-		declared, key := reconcilers.Triggers(was.Glyph), was.Glyph.Key
+		declared, key := port.TriggersOf(was.Glyph), was.Glyph.Key
 		if len(declared) == 0 || !pl.selection.Has(key) {
 			continue
 		}
 		g, k := pl.newVersionOf(was), pl.plan.sharedKeys[key]
 		for _, t := range declared {
 			switch {
-			case reconcilers.SuccessorOf(pl.World, was.Glyph) != nil:
+			case successorOf(pl.World, was.Glyph) != nil:
 			case g == nil && k != nil && k.Was.HasForeignShare(): // the key stays; see addUndeclaredTriggers
 			case g == nil:
 				all = append(all, removedTrigger(t, pl.firstStayingLeaf(pl.plan.oldApplied[i:]), was.Glyph, was.Resource))
@@ -98,8 +97,8 @@ func (pl *planner) appliedTriggers() (all []Trigger) {
 // derivesTriggers reports whether a glyph's kind works out a triggered change from the declared arguments, as a
 // recursive directory does. The triggers of another version mean nothing to such a glyph.
 func derivesTriggers(was *state.Applied) bool {
-	_, plansChange := reconcilers.Reconcilers[was.Sort].(port.TriggerStepper)
-	return plansChange && reconcilers.KindOf(was.Glyph.Kind).UndoWords == nil
+	plansChange := port.TypeOf(was.Sort).Triggers.TriggerTurn != nil
+	return plansChange && port.KindOf(was.Glyph.Kind).UndoWords == nil
 }
 
 // newVersionOf returns the declared glyph that continues an applied one, also under another key, or nil.
@@ -132,14 +131,14 @@ func (pl *planner) firstStayingLeaf(applied []*state.Applied) string {
 func (pl *planner) forgottenTriggers() (all []Trigger) {
 	for _, s := range pl.Back.Since {
 		for _, part := range s.Glyphs {
-			if part.New == nil || !reconcilers.FiresInRollback(part.New) {
+			if part.New == nil || !FiresInRollback(part.New) {
 				continue
 			}
 			isManaged := pl.snap.Records[host.RecordKey(s.Sort, s.Resource)] != nil
 			if _, isDeclared := pl.sourcePositions[part.Key]; isDeclared || isManaged {
 				continue
 			}
-			for _, t := range reconcilers.Triggers(part.New) {
+			for _, t := range port.TriggersOf(part.New) {
 				watch, loaded := triggers.Of(t, part.New), port.Trigger{Action: t.Action}
 				for _, a := range pl.plan.oldApplied {
 					if a.Step < s.ID && (watch.CoversFile(a.Glyph.Key, a.Resource) || watch.CoversGlyph(a.Glyph)) {
@@ -154,7 +153,7 @@ func (pl *planner) forgottenTriggers() (all []Trigger) {
 }
 
 func removedTrigger(t port.Trigger, leaf string, g *scrolls.Glyph, resource string) Trigger {
-	return Trigger{Trigger: t, Leaf: leaf, Glyph: g, Sort: reconcilers.FormOf(g).Sort, Resource: resource, Removed: true}
+	return Trigger{Trigger: t, Leaf: leaf, Glyph: g, Sort: port.FormOf(g).Sort, Resource: resource, Removed: true}
 }
 
 // markRerunCommands takes the removed commands that this rollback runs again off the list "Cannot be undone".

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"golem/reconcilers"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/systemd"
 	"golem/scrolls"
 )
 
@@ -20,7 +20,7 @@ func (pl *planner) rejectForbiddenRestarts() {
 			continue
 		}
 		checked[d.Effect.Key] = true
-		err := reconcilers.Services.CheckRestart(pl.Context, pl.World, d.Effect.Unit)
+		err := checkRestart(pl.Context, pl.World, d.Effect.Unit)
 		if g := pl.findDeclared(d.Effect.Key); g != nil && errors.As(err, new(*port.UnavailableError)) {
 			pl.addTurnError(port.Request{Set: []*scrolls.Glyph{g}}, err)
 		} else {
@@ -37,7 +37,7 @@ func (pl *planner) warnOfQueuedActions() {
 		if !takesDown || effect.Todo != "" || slices.Contains(warned, effect.Unit) {
 			return
 		}
-		why, err := reconcilers.Services.WhyQueued(pl.Context, pl.World, effect)
+		why, err := whyQueued(pl.Context, pl.World, effect)
 		if pl.problems.addUncounted(err); why == "" {
 			return
 		}
@@ -61,7 +61,7 @@ func (pl *planner) warnOfQueuedActions() {
 			warnOf(d.Leaf, *d.Effect, false)
 		}
 	}
-	left, err := reconcilers.Services.Queued(pl.Context, pl.World.Host)
+	left, err := systemd.Queued(pl.Context, pl.World.Host)
 	pl.problems.addUncounted(err)
 	for _, a := range left {
 		if !slices.Contains(warned, a.Unit) {

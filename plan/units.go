@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"golem/internal/lists"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/due"
 )
@@ -37,7 +36,7 @@ func (p *Plan) actionCounts() map[string]due.Count {
 	for _, leaf := range p.leavesAndCleanup() {
 		for _, t := range leaf.Turns {
 			for _, e := range t.Units {
-				if reconcilers.Services.UnitOf(t.Sort, t.Resource) != "" && e.Todo == "" {
+				if port.UnitOf(t.Sort, t.Resource) != "" && e.Todo == "" {
 					add(e)
 				}
 			}
@@ -154,11 +153,11 @@ func (pl *planner) addDependentUnits() {
 	for _, leaf := range pl.plan.leavesAndCleanup() {
 		for _, t := range leaf.Turns {
 			for i, u := range t.Units {
-				isRestart := u.Do == "restart" && u.Todo == "" && u.Unit == reconcilers.Services.UnitOf(t.Sort, t.Resource)
+				isRestart := u.Do == "restart" && u.Todo == "" && u.Unit == port.UnitOf(t.Sort, t.Resource)
 				if u.Do != "stop" && !isRestart {
 					continue
 				}
-				along, err := reconcilers.StopsWith(pl.Context, pl.World, u.Unit)
+				along, err := port.TypeOf(port.UnitSort).Dependents.StopsWith(pl.Context, pl.World, u.Unit)
 				pl.problems.addUncounted(err)
 				if isRestart {
 					along = slices.DeleteFunc(along, func(unit string) bool { return !strings.HasSuffix(unit, ".service") })

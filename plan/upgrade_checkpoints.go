@@ -3,7 +3,7 @@ package plan
 import (
 	"slices"
 
-	"golem/reconcilers"
+	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -12,7 +12,7 @@ import (
 // listUpgradeCheckpoints lists the checkpoints that an upgrade takes. Each also stops the services of the leaf that declares its package.
 func (pl *planner) listUpgradeCheckpoints(t *port.Turn, upgrade port.UpgradeWork) {
 	for _, set := range upgrade.DataSets() {
-		set.Services = append(set.Services, reconcilers.ServicesFor(set.Key, glyphsBeside(pl.snap.Applied, set.Key))...)
+		set.Services = append(set.Services, checkpoint.ServicesFor(set.Key, glyphsBeside(pl.snap.Applied, set.Key))...)
 		if err := pl.listCopy(set.Key, t.Leaf, *set); err != nil {
 			pl.addTurnError(t.Request, err)
 		}

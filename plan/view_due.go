@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"golem/plan/layout"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/reconcilers/verify/checks"
 	"golem/scrolls"
@@ -51,7 +50,7 @@ func (p *Plan) runViews() (all []RunView) {
 		if d.Effect == nil || d.Effect.Unit != "" {
 			continue
 		}
-		r := RunView{d.Action, d.Glyph.Key, d.Effect.Reason, p.redactor().Redact(reconcilers.Description(d.Glyph)), d.Effect.Caveat}
+		r := RunView{d.Action, d.Glyph.Key, d.Effect.Reason, p.redactor().Redact(port.DescriptionOf(d.Glyph)), d.Effect.Caveat}
 		r.Reason = port.JoinReasons(r.Reason, r.Caveat)
 		if len(d.Because) == 0 { // no change in this plan explains the run
 			r.Caveat = port.JoinReasons(d.reason(), r.Caveat)

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/facts"
@@ -175,7 +174,7 @@ func glyphsExposedBy(t *port.Turn) []*scrolls.Glyph {
 
 func (pl *planner) warnOfGlyphSecrets(leaf string, g *scrolls.Glyph, t *port.Turn) {
 	pl.warnOfPrivateFileData(leaf, g)
-	kind, secret := reconcilers.KindOf(g.Kind), reconcilers.HiddenAttrs(g)
+	kind, secret := port.KindOf(g.Kind), port.HiddenAttrs(g)
 	if kind == nil || len(secret) == 0 {
 		return
 	}

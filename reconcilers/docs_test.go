@@ -10,7 +10,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -20,7 +19,7 @@ var updateDocs = flag.Bool("update-docs", false, "write docs/kinds anew from wha
 const kindDocs = "../docs/kinds"
 
 func TestTheDocPageOfEachKindMatchesItsDefinition(t *testing.T) {
-	for _, k := range reconcilers.All {
+	for _, k := range port.Kinds() {
 		file := filepath.Join(kindDocs, k.Name+".md")
 		want := kindPage(t, k)
 		if *updateDocs {
@@ -46,14 +45,14 @@ func TestNoPageDescribesAnUnknownKind(t *testing.T) {
 	}
 	for _, file := range files {
 		name := strings.TrimSuffix(filepath.Base(file), ".md")
-		if reconcilers.KindOf(name) == nil {
+		if port.KindOf(name) == nil {
 			t.Errorf("%s: there is no kind %q", file, name)
 		}
 	}
 }
 
 func TestEveryKindAndAttributeIsDescribed(t *testing.T) {
-	for _, k := range reconcilers.All {
+	for _, k := range port.Kinds() {
 		if !strings.HasSuffix(k.Doc, ".") {
 			t.Errorf("%s: its Doc is no sentence: %q", k.Name, k.Doc)
 		}
@@ -71,7 +70,7 @@ func TestEveryKindAndAttributeIsDescribed(t *testing.T) {
 // TestTheDocPageOfEachKindHasExampleUndoAndArgumentsInThatOrder reads the pages as they are shipped. A test in e2e runs
 // the examples.
 func TestTheDocPageOfEachKindHasExampleUndoAndArgumentsInThatOrder(t *testing.T) {
-	for _, k := range reconcilers.All {
+	for _, k := range port.Kinds() {
 		page, err := os.ReadFile(filepath.Join(kindDocs, k.Name+".md"))
 		if err != nil {
 			t.Fatal(err)

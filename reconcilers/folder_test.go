@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"golem/reconcilers"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 )
 
@@ -22,7 +22,7 @@ func folderOf(k scrolls.Kind) string {
 }
 
 func TestTheSourceFolderOfAKindIsFoundEvenIfItsCheckFieldIsNil(t *testing.T) {
-	k := reconcilers.KindOf("hostname").Kind
+	k := port.KindOf("hostname").Kind
 	k.Check = nil
 	if got := folderOf(k); got != "kinds/hostname" {
 		t.Errorf("the folder is %q", got)

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"golem/reconcilers"
+	"golem/reconcilers/port"
 )
 
 // TestEveryKindHasAConformanceTest: a kind whose own package does not hand it to the suite is not
@@ -32,7 +32,7 @@ func TestEveryKindHasAConformanceTest(t *testing.T) {
 			held[sample[1]] = true
 		}
 	}
-	for _, kind := range reconcilers.All {
+	for _, kind := range port.Kinds() {
 		if !held[kind.Name] {
 			t.Errorf("no conformance_test.go has a sample of the kind %q for laws.Run", kind.Name)
 		}

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -19,40 +18,36 @@ var decisions = []struct {
 	{
 		"what it does in a file tree, and before the boot",
 		func(t *port.Traits) bool { return t.Boot.Tree != port.Unstated && t.Boot.NotBooted != port.Unstated },
-		"Boot: boot.Rule{Tree: boot.Works, NotBooted: boot.Works}, // or WritesFiles, StartsLater, Follows, Waits, Refuses",
+		"Boot: port.BootRule{Tree: port.Works, NotBooted: port.Works}, // or WritesFiles, StartsLater, Follows, Waits, Refuses",
 	},
 	{
 		"which of its glyphs start a unit after the boot",
 		func(t *port.Traits) bool {
 			return t.Boot.Starts != nil || (t.Boot.Tree != port.StartsLater && t.Boot.NotBooted != port.StartsLater)
 		},
-		"Boot: boot.Rule{…, Starts: func(g *scrolls.Glyph) bool { … }},",
+		"Boot: port.BootRule{…, Starts: func(g *scrolls.Glyph) bool { … }},",
 	},
 	{
 		"whose bytes its files hold",
 		func(t *port.Traits) bool { return t.Claims.IsStated() },
-		`Claims: traits.Claims{Writes: Kind.Writes}, // or Resource, Files, None: "the reason"`,
+		`Claims: port.Claims{Writes: Kind.Writes}, // or Resource, Files, None: "the reason"`,
 	},
 	{
 		"how it changes the path in its key",
 		func(t *port.Traits) bool { return t.Path.Change != 0 },
-		"Path: traits.Path{Change: traits.NoPath}, // or WritesFile, WritesLink, EditsFile, WritesTree, ChangesOtherwise",
+		"Path: port.PathTraits{Change: port.NoPath}, // or WritesFile, WritesLink, EditsFile, WritesTree, ChangesOtherwise",
 	},
 	{
 		"whether golem test can apply it in a container",
 		func(t *port.Traits) bool { return t.InTest != 0 },
-		"InTest: traits.AppliesInTest, // or MayUseContainers, NeedsKernel, NeedsEngine, RunsContainers",
+		"InTest: port.AppliesInTest, // or MayUseContainers, NeedsKernel, NeedsEngine, RunsContainers",
 	},
 }
 
 // missingDecisions returns a message for each decision that a kind lacks.
 func missingDecisions(kind *port.Kind, own *port.Traits) (messages []string) {
-	folder, _, _ := strings.Cut(folderOf(kind.Kind), "/internal/edit") // package paths declares the edits
+	folder, _, _ := strings.Cut(folderOf(kind.Kind), "/edit") // package file declares the edits
 	file := "reconcilers/" + folder + "/traits.go"
-	if own.Kind == nil {
-		messages = append(messages, fmt.Sprintf(
-			"the kind %q has no traits. In %s, write:\n\tvar _ = traits.Declare(traits.Traits{Kind: &Kind})", kind.Name, file))
-	}
 	for _, d := range decisions {
 		if !d.isMade(own) {
 			messages = append(messages, fmt.Sprintf("the kind %q does not say %s. In its Traits in %s, write:\n\t%s", kind.Name, d.question, file, d.write))
@@ -62,28 +57,26 @@ func missingDecisions(kind *port.Kind, own *port.Traits) (messages []string) {
 }
 
 func TestEveryKindHasMadeEachDecision(t *testing.T) {
-	for _, kind := range reconcilers.All {
+	for _, kind := range port.Kinds() {
 		own := port.TraitsOf(kind.Name)
 		for _, message := range missingDecisions(kind, own) {
 			t.Error(message)
 		}
-		refuser, ok := reconcilers.Reconcilers[kind.Sort].(port.TreeRefuser)
-		refusesTree := ok && refuser.WhyNoTree() != ""
+		refusesTree := port.TypeOf(kind.Sort).WhyNoTree != ""
 		if own.Boot.Tree != port.Unstated && refusesTree != (own.Boot.Tree == port.Refuses) {
-			t.Errorf("the kind %q must have both Boot.Tree: boot.Refuses and a text from WhyNoTree, or neither", kind.Name)
+			t.Errorf("the kind %q must have both Boot.Tree: port.Refuses and WhyNoTree, or neither", kind.Name)
 		}
 	}
 }
 
 func TestAMissingDecisionIsNamedWithItsTextAndItsFile(t *testing.T) {
-	kind := reconcilers.KindOf("hostname")
+	kind := port.KindOf("hostname")
 	for want, omit := range map[string]func(*port.Traits){
-		"var _ = traits.Declare(": func(own *port.Traits) { own.Kind = nil },
-		"Boot: boot.Rule{Tree:":   func(own *port.Traits) { own.Boot.NotBooted = port.Unstated },
-		"Starts: func(":           func(own *port.Traits) { own.Boot.NotBooted = port.StartsLater },
-		"Claims: traits.Claims{":  func(own *port.Traits) { own.Claims = port.Claims{} },
-		"Path: traits.Path{":      func(own *port.Traits) { own.Path = port.PathTraits{} },
-		"InTest: traits.":         func(own *port.Traits) { own.InTest = 0 },
+		"Boot: port.BootRule{Tree:": func(own *port.Traits) { own.Boot.NotBooted = port.Unstated },
+		"Starts: func(":             func(own *port.Traits) { own.Boot.NotBooted = port.StartsLater },
+		"Claims: port.Claims{":      func(own *port.Traits) { own.Claims = port.Claims{} },
+		"Path: port.PathTraits{":    func(own *port.Traits) { own.Path = port.PathTraits{} },
+		"InTest: port.":             func(own *port.Traits) { own.InTest = 0 },
 	} {
 		own := *port.TraitsOf(kind.Name)
 		omit(&own)
@@ -98,7 +91,7 @@ func TestAMissingDecisionIsNamedWithItsTextAndItsFile(t *testing.T) {
 func TestAProjectsTriggerIsThatOfEarlierReleases(t *testing.T) {
 	project := &scrolls.Glyph{Kind: "compose", Attrs: scrolls.Attrs{"name": "app", "dir": "/srv"}}
 	const want = "file:/srv/** link:/srv/** line:/srv/** region:/srv/** entry:/srv/** archive:/srv/** git:/srv/**"
-	if got := strings.Join(reconcilers.Triggers(project)[0].On, " "); got != want {
+	if got := strings.Join(port.TriggersOf(project)[0].On, " "); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -17,8 +17,8 @@ import (
 
 	"golem/apply"
 	"golem/plan"
-	"golem/reconcilers"
 	theHost "golem/reconcilers/host"
+	"golem/reconcilers/port"
 	"golem/reconcilers/testkit/applytest"
 	"golem/reconcilers/testkit/fake"
 	"golem/scrolls"
@@ -439,7 +439,7 @@ func (h *failHost) print(t applytest.Tester) map[string]string {
 func (h *failHost) inForceNow(t applytest.Tester) map[string]string {
 	keys := map[string]string{}
 	for _, a := range h.Snapshot(t).Applied {
-		keys[string(a.Key)] = fmt.Sprintf("%s in %s", reconcilers.CID(a.Glyph), a.Leaf)
+		keys[string(a.Key)] = fmt.Sprintf("%s in %s", port.CID(a.Glyph), a.Leaf)
 	}
 	return keys
 }

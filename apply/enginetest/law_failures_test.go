@@ -13,7 +13,6 @@ import (
 	"golem/apply"
 	"golem/e2e/steady"
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/reconcilers/testkit/applytest"
 	"golem/scrolls"
@@ -259,12 +258,12 @@ func (c *failCase) stands(leaf string, r *apply.LeafReport) []*scrolls.Glyph {
 	}
 	var stand []*scrolls.Glyph
 	for _, g := range was {
-		if !done[g.Key] && !slices.ContainsFunc(next, func(n *scrolls.Glyph) bool { return n.Key == g.Key && reconcilers.CID(n) == reconcilers.CID(g) }) {
+		if !done[g.Key] && !slices.ContainsFunc(next, func(n *scrolls.Glyph) bool { return n.Key == g.Key && port.CID(n) == port.CID(g) }) {
 			stand = append(stand, g)
 		}
 	}
 	for _, g := range next {
-		if done[g.Key] || slices.ContainsFunc(was, func(o *scrolls.Glyph) bool { return o.Key == g.Key && reconcilers.CID(o) == reconcilers.CID(g) }) {
+		if done[g.Key] || slices.ContainsFunc(was, func(o *scrolls.Glyph) bool { return o.Key == g.Key && port.CID(o) == port.CID(g) }) {
 			stand = append(stand, g)
 		}
 	}

@@ -12,8 +12,8 @@ import (
 	"pgregory.net/rapid"
 
 	"golem/apply"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
+	"golem/reconcilers/port"
 	"golem/reconcilers/port/triggers"
 	"golem/reconcilers/testkit/applytest"
 	"golem/reconcilers/testkit/fake"
@@ -171,7 +171,7 @@ func TestLawAPathFiresExactlyWhenAGlyphChangesSomethingAtOrBeneathIt(t *testing.
 }
 
 func TestTheKeyOfEveryKindWithAPathNamesThatPath(t *testing.T) {
-	for _, kind := range reconcilers.All {
+	for _, kind := range port.Kinds() {
 		hasPath := slices.ContainsFunc(kind.Attrs, func(a scrolls.Attr) bool { return a.Name == "path" })
 		if !hasPath || kind.Name == "fstab" {
 			continue

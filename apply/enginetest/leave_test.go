@@ -6,7 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"golem/reconcilers"
+	"golem/plan"
 	"golem/reconcilers/testkit/applytest"
 	"golem/scrolls"
 )
@@ -81,7 +81,7 @@ func TestLawMixingLeaveAndUndoSucceedsOrIsRefusedUpFront(t *testing.T) {
 			if diff := applytest.Compare(before, now); diff != "" {
 				t.Fatalf("a refused scroll changed the host: %v\n%s", err, diff)
 			}
-			met.leavesAnEditedFile = keepsEdit && errors.As(err, new(*reconcilers.LeaveError))
+			met.leavesAnEditedFile = keepsEdit && errors.As(err, new(*plan.LeaveError))
 		case r.Partial():
 			t.Fatalf("apply %s: %s: %+v", applytest.Describe(next), r.Outcome, applytest.Failures(r))
 		case keepsEdit:

@@ -17,6 +17,7 @@ import (
 	"golem/apply"
 	"golem/plan"
 	"golem/reconcilers"
+	"golem/reconcilers/port"
 	"golem/reconcilers/testkit/applytest"
 	"golem/reconcilers/verify/checks"
 	"golem/scrolls"
@@ -37,7 +38,7 @@ func TestGolemSaysTheGoldenTextForEachKind(t *testing.T) {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no stories: %v", err)
 	}
-	for _, kind := range reconcilers.All {
+	for _, kind := range port.Kinds() {
 		if _, err := os.Stat("testdata/says/" + kind.Name + ".txtar"); err != nil {
 			t.Errorf("nobody has read what golem says of a %s: %v", kind.Name, err)
 		}

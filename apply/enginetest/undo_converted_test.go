@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"golem/apply"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/reconcilers/testkit/applytest"
+	"golem/reconcilers/upgrade"
 	"golem/scrolls"
 )
 
@@ -36,7 +36,7 @@ func TestAnUnfinishedUpgradeDowngradesNoServerThatDpkgHasSetUp(t *testing.T) {
 	}
 
 	d := unfinished()
-	back := apply.Options{Scroll: reconcilers.UpgradeScroll(reconcilers.UpgradeWish{Back: true}, scrolls.BuiltinPolicy), Lineage: port.UpgradeLineage}
+	back := apply.Options{Scroll: upgrade.Scroll(upgrade.Wish{Back: true}, scrolls.BuiltinPolicy), Lineage: port.UpgradeLineage}
 	back.Run.Command = apply.CommandRollbackUpgrade
 	d.MustEnact(back)
 	d.Same("after the rollback that a person asked for", d.found)

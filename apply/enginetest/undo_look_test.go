@@ -21,7 +21,6 @@ import (
 	"golem/reconcilers"
 	theHost "golem/reconcilers/host"
 	"golem/reconcilers/port"
-	"golem/reconcilers/port/readback"
 	"golem/reconcilers/testkit/applytest"
 	"golem/reconcilers/verify/checks"
 	"golem/scrolls"
@@ -36,30 +35,6 @@ func (idleReconciler) Enact(context.Context, *port.World, port.Store, []*port.Tu
 }
 
 func (idleReconciler) Undo(context.Context, *port.World, port.Store, *state.Step) error { return nil }
-
-func (idleReconciler) Halt(context.Context, *port.World, *state.Step) error { return nil }
-
-func (r idleReconciler) Verify(ctx context.Context, w *port.World, turns []*port.Turn) (int, error) {
-	if own, ok := r.Reconciler.(port.Verifier); ok {
-		return own.Verify(ctx, w, turns)
-	}
-	return -1, nil
-}
-
-func (idleReconciler) VerifyUndo(context.Context, *port.World, *state.Step) error { return nil }
-
-func (idleReconciler) Stays(s *state.Step, _ bool) string { return s.Stays }
-
-func (r idleReconciler) ReadBack(ctx context.Context, w *port.World, reading *readback.Reading) error {
-	return r.Reconciler.(readback.Reader).ReadBack(ctx, w, reading)
-}
-
-func (r idleReconciler) ReadHalted(ctx context.Context, w *port.World, reading *readback.Reading) error {
-	if own, ok := r.Reconciler.(readback.HaltReader); ok {
-		return own.ReadHalted(ctx, w, reading)
-	}
-	return nil
-}
 
 // An undoStory is the first scroll of a kind's file in testdata/says, on its host.
 type undoStory struct {
@@ -88,10 +63,14 @@ func newUndoStory(t *testing.T, file, broken string) *undoStory {
 
 // breakUndo makes the broken type's reconciler do nothing, until the test ends.
 func (s *undoStory) breakUndo() {
-	if working := reconcilers.Reconcilers[s.broken]; working != nil {
-		reconcilers.Reconcilers[s.broken] = idleReconciler{working}
-		s.t.Cleanup(func() { reconcilers.Reconcilers[s.broken] = working })
+	own := port.TypeOf(s.broken)
+	if _, isBroken := own.Reconciler.(idleReconciler); isBroken || own.Reconciler == nil {
+		return
 	}
+	working := *own
+	s.t.Cleanup(func() { *own = working })
+	own.Reconciler, own.Undoing.Stays = idleReconciler{own.Reconciler}, func(s *state.Step, _ bool) string { return s.Stays }
+	own.Undoing.Halt = func(context.Context, *port.World, port.Store, *state.Step) error { return nil }
 }
 
 // options returns the options that apply the story's scroll, with more text behind it.
@@ -179,9 +158,7 @@ func waysToUndo() map[string]func(*undoStory) (string, bool) {
 		},
 		"failed leaf": func(s *undoStory) (string, bool) {
 			r, err := s.ApplyAs(context.Background(), s.options(s.atCheck(func() error {
-				if _, isBroken := reconcilers.Reconcilers[s.broken].(idleReconciler); !isBroken {
-					s.breakUndo()
-				}
+				s.breakUndo()
 				return os.ErrInvalid
 			})), nil)
 			if err != nil || !r.Partial() {
@@ -239,13 +216,8 @@ func TestAnUndoThatDoesNothingIsNeverCalledComplete(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("the stories name root as the owner")
 	}
-	for _, rec := range reconcilers.Reconcilers {
-		if _, ok := rec.(readback.Reader); !ok {
-			t.Errorf("nothing reads back the undo of a %s", rec.Sort())
-		}
-	}
 	stories := []string{"absent", "directory_recursive", "file_written_once"}
-	for _, kind := range reconcilers.All {
+	for _, kind := range port.Kinds() {
 		// e2e/databases breaks the undos of databases and their users. The undo of a dataset changes nothing.
 		if !slices.Contains([]string{"database", "database_user", "dataset"}, kind.Name) {
 			stories = append(stories, kind.Name)
@@ -343,17 +315,17 @@ func TestAnUndoScriptThatLeavesTheCreatedFileFailsOneRun(t *testing.T) {
 // A blindReconciler undoes its steps, but cannot read the result.
 type blindReconciler struct{ port.Reconciler }
 
-func (blindReconciler) ReadBack(context.Context, *port.World, *readback.Reading) error {
+func (blindReconciler) ReadBack(context.Context, *port.World, *port.Reading) error {
 	return theHost.Wrap(unix.EIO, "look at", "/etc/conf")
 }
 
 func TestAnUndoThatCannotBeReadBackIsNotCalledRestored(t *testing.T) {
 	h := applytest.HostWith(t, map[string]string{"/etc/conf": "old"})
 	h.MustApply(t, applytest.Once(applytest.FileGlyph("/etc/conf", "new")))
-	working := reconcilers.Reconcilers[port.PathSort]
-	defer func() { reconcilers.Reconcilers[port.PathSort] = working }()
+	working := port.TypeOf(port.PathSort).Reconciler
+	defer func() { port.TypeOf(port.PathSort).Reconciler = working }()
 	r, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Approve: func(*plan.Plan) (bool, error) {
-		reconcilers.Reconcilers[port.PathSort] = blindReconciler{working}
+		port.TypeOf(port.PathSort).Reconciler = blindReconciler{working}
 		return true, nil
 	}}, nil)
 	if err != nil || !r.Partial() || r.UndoComplete {

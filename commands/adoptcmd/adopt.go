@@ -68,7 +68,7 @@ func (opts *options) run(ctx context.Context, env *command.Env) error {
 		return env.Usagef("--exclude and --include go with --scan")
 	case env.Args.Len() < 2:
 		return env.Usagef("it needs a kind and an ID: `golem adopt file /etc/hosts`")
-	case reconcilers.KindOf(kind) == nil:
+	case port.KindOf(kind) == nil:
 		return port.WithHint(fmt.Sprintf("adopt: there is no kind %q", kind),
 			command.DidYouMean(kind, command.KindNames(), "golem explain lists the kinds there are"))
 	case record && env.Global.Name == "":

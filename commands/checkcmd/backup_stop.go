@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"golem/commands/command"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/stopped"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -18,7 +18,7 @@ type backupStop struct {
 
 // look reads the stopped services. It keeps the earlier ones if the stop has ended since.
 func (s *backupStop) look(env *command.Env) {
-	if units, text := reconcilers.StoppedByBackup(env.Host); text != "" {
+	if units, text := stopped.ByBackup(env.Host); text != "" {
 		s.units, s.text = units, text
 	}
 }
@@ -33,8 +33,8 @@ func (s *backupStop) excuse(r *Result, check *scrolls.Glyph, snap *state.Snapsho
 		if a.Lineage != r.Name || a.Leaf != r.Leaf {
 			return false
 		}
-		namer, hasUnit := reconcilers.Reconcilers[a.Sort].(port.UnitNamer)
-		return a.Key.Kind() == "compose" || (hasUnit && slices.Contains(s.units, namer.UnitOf(a.Resource)))
+		unitOf := port.TypeOf(a.Sort).UnitOf
+		return a.Key.Kind() == "compose" || (unitOf != nil && slices.Contains(s.units, unitOf(a.Resource)))
 	}
 	isRequest := check.Kind == "http" || check.Kind == "tcp" || check.Kind == "tls"
 	if isRequest || (check.Kind == "command" && slices.ContainsFunc(snap.Applied, isStoppedInLeaf)) {

@@ -17,8 +17,8 @@ import (
 	"golem/commands/command"
 	"golem/commands/load"
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/stopped"
 	"golem/reconcilers/verify/checks"
 	"golem/scrolls"
 	"golem/state"
@@ -137,8 +137,8 @@ func FailedUnits(ctx context.Context, env *command.Env, w *port.World, snap *sta
 	if len(failed) == 0 {
 		return units, cmp.Or(err, policyErr)
 	}
-	owners, ownersErr := reconcilers.UnitOwners(ctx, env.Host, snap.Applied)
-	inBackup, _ := reconcilers.StoppedByBackup(env.Host) // a unit that fails as it stops will start again, too
+	owners, ownersErr := unitOwners(ctx, env.Host, snap.Applied)
+	inBackup, _ := stopped.ByBackup(env.Host) // a unit that fails as it stops will start again, too
 	for _, f := range failed {
 		if name := strings.TrimPrefix(f.Check, "unit:"); !slices.Contains(inBackup, name) {
 			units = append(units, FailedUnit{Name: name, Cause: f.Cause, Scroll: owners[name]})
@@ -151,8 +151,15 @@ func FailedUnits(ctx context.Context, env *command.Env, w *port.World, snap *sta
 func checkGlyphs(ctx context.Context, env *command.Env, w *port.World, snap *state.Snapshot, scroll *scrolls.Scroll) (results []Result) {
 	readIgnored := sync.OnceValues(func() ([]string, error) { return IgnoredChecks(env, []*scrolls.Scroll{scroll}) })
 	for _, a := range snap.Applied {
-		checker, description := reconcilers.HealthCheckOf(w, a)
-		if checker == nil || a.Lineage != scroll.Name || ctx.Err() != nil {
+		checker := port.TypeOf(a.Sort).Health
+		if checker.CheckHealth == nil || a.Lineage != scroll.Name || ctx.Err() != nil {
+			continue
+		}
+		description, hasCheck := "", true
+		if checker.DescribeCheck != nil {
+			description, hasCheck = checker.DescribeCheck(w, a.Glyph, a.Resource)
+		}
+		if !hasCheck {
 			continue
 		}
 		r := Result{Name: scroll.Name, Leaf: a.Leaf, Check: string(a.Key), Description: description, Outcome: Passed}

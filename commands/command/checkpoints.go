@@ -1,18 +1,18 @@
 package command
 
 import (
-	"golem/reconcilers"
+	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/data/history"
 	"golem/state"
 )
 
 // HasCheckpointOnFullDisk reports whether golem may have to delete an extra checkpoint for lack of room. It takes no lock.
 func (env *Env) HasCheckpointOnFullDisk() bool {
-	if all, err := reconcilers.CheckpointsOn(env.Host).List(); err != nil || len(all) == 0 {
+	if all, err := checkpoint.StoreOn(env.Host).List(); err != nil || len(all) == 0 {
 		return false // a user who cannot read the checkpoints cannot delete them
 	}
-	c, err := QueryJournal(env, func(journal *state.Reader) (*reconcilers.Checkpoint, error) {
-		r, err := history.ReadRetention(journal, reconcilers.CheckpointsOn(env.Host))
+	c, err := QueryJournal(env, func(journal *state.Reader) (*checkpoint.Checkpoint, error) {
+		r, err := history.ReadRetention(journal, checkpoint.StoreOn(env.Host))
 		if err != nil {
 			return nil, err
 		}

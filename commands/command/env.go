@@ -18,7 +18,7 @@ import (
 	"golem/commands/status"
 	"golem/commands/ui"
 	"golem/plan"
-	"golem/reconcilers"
+	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/facts"
@@ -159,8 +159,8 @@ func (env *Env) OpenHost() (err error) {
 	env.Host.IsConfined, env.Host.ForImage = !env.Host.Booted, env.Global.ForImage
 	env.Host.Running = env.JournalPath + state.RunningSuffix
 	if rel, err := filepath.Rel(env.Host.Root, env.JournalPath); err == nil && rel != ".." && !strings.HasPrefix(rel, "../") {
-		env.Host.Checkpoints = "/" + rel + reconcilers.CheckpointsSuffix
-		for _, suffix := range append(state.Suffixes(env.JournalPath), reconcilers.CheckpointsSuffix) {
+		env.Host.Checkpoints = "/" + rel + checkpoint.CatalogSuffix
+		for _, suffix := range append(state.Suffixes(env.JournalPath), checkpoint.CatalogSuffix) {
 			env.Host.OwnFiles = append(env.Host.OwnFiles, "/"+rel+suffix) // no glyph may declare these
 		}
 	}
@@ -241,8 +241,8 @@ func (env *Env) isJournalBound() bool {
 
 // KindNames returns the names of all glyph kinds.
 func KindNames() []string {
-	names := make([]string, 0, len(reconcilers.All))
-	for _, k := range reconcilers.All {
+	names := make([]string, 0, len(port.Kinds()))
+	for _, k := range port.Kinds() {
 		names = append(names, k.Name)
 	}
 	return names

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"golem/apply"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/systemd"
 )
 
 // runQueuedActions hands systemd the stops and restarts that would have killed golem. It is the last step of each command
@@ -15,7 +15,7 @@ func (env *Env) runQueuedActions() error {
 	if !env.hasLockedJournal {
 		return nil
 	}
-	done, err := reconcilers.Services.RunQueued(context.Background(), env.Host) // an interrupt must not lose them
+	done, err := systemd.RunQueued(context.Background(), env.Host) // an interrupt must not lose them
 	for _, a := range done {
 		if !env.UI.Quiet {
 			env.UI.Warn("note: ", fmt.Sprintf("systemd will %s %s in %s. Nobody watches that.", a.Verb, a.Unit, port.QueueDelay))

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"golem/apply"
-	"golem/reconcilers"
+	"golem/reconcilers/verify/effect"
 )
 
 // withoutRepeats returns a report for the output that already has its plan. Where the plan has warned that a change is not
@@ -18,7 +18,7 @@ func withoutRepeats(r *apply.Report) *apply.Report {
 			short.NotInEffect[i].Reason, short.NotInEffect[i].Fix = "As the plan above says.", ""
 			continue
 		}
-		hasSameFix := func(planned reconcilers.NotInEffect) bool {
+		hasSameFix := func(planned effect.Finding) bool {
 			return planned.Key == found.Key && planned.Fix == found.Fix
 		}
 		first, _, hasMore := strings.Cut(found.Reason, " afterwards. ")

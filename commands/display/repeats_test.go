@@ -6,18 +6,18 @@ import (
 
 	"golem/apply"
 	"golem/plan"
-	"golem/reconcilers"
+	"golem/reconcilers/verify/effect"
 )
 
 func TestAReportDoesNotRepeatTheAdviceOfItsPlan(t *testing.T) {
-	ignored := reconcilers.NotInEffect{Key: "file:/a", Reason: "cron ignores this file."}
-	late := reconcilers.NotInEffect{Key: "file:/c", Reason: "c reads /c, but was not reloaded afterwards. Run: x", Fix: "x"}
+	ignored := effect.Finding{Key: "file:/a", Reason: "cron ignores this file."}
+	late := effect.Finding{Key: "file:/c", Reason: "c reads /c, but was not reloaded afterwards. Run: x", Fix: "x"}
 	r := &apply.Report{Plan: &plan.Plan{}}
-	r.NotInEffect = []reconcilers.NotInEffect{
+	r.NotInEffect = []effect.Finding{
 		ignored, {Key: "file:/b", Reason: "b reads /b, but was not reloaded afterwards. Run: x", Fix: "x"}, late,
 	}
-	r.Plan.NotInEffect = []reconcilers.NotInEffect{ignored, {Key: "file:/b", Reason: "b reads /b. Run: x", Fix: "x"}}
-	want := []reconcilers.NotInEffect{
+	r.Plan.NotInEffect = []effect.Finding{ignored, {Key: "file:/b", Reason: "b reads /b. Run: x", Fix: "x"}}
+	want := []effect.Finding{
 		{Key: "file:/a", Reason: "As the plan above says."},
 		{Key: "file:/b", Reason: "b reads /b, but was not reloaded afterwards. The plan above says what to do."},
 		late,

@@ -52,7 +52,7 @@ func (j *Job) FailedSources() []port.FailedSource { return j.planned.FailedSourc
 // UseHost passes the commits and migrations of the other hosts on to the plans for h. Call it for each host that the job opens.
 func (j *Job) UseHost(h *host.Host) {
 	j.host = h
-	run := h.Run
+	run := &h.Run
 	run.Pins, run.SharedMigrations = j.commits, j.SharedMigrations
 }
 

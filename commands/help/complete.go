@@ -11,7 +11,7 @@ import (
 
 	"golem/commands/modules"
 	"golem/plan"
-	"golem/reconcilers"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -151,7 +151,7 @@ func (t *commandLine) completeArgument() []Completion {
 	var all []Completion
 	switch place := fmt.Sprintf("%s %d", strings.TrimPrefix(t.command.FullName(), "golem "), len(t.args)); place {
 	case "explain 0", "adopt 0":
-		for _, kind := range reconcilers.All {
+		for _, kind := range port.Kinds() {
 			if kind.NoAdopt == "" || place == "explain 0" {
 				all = append(all, Completion{kind.Name, kindSummary(kind)})
 			}

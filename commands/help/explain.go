@@ -10,7 +10,6 @@ import (
 	"golem/docs"
 	"golem/internal/pattern"
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/scrolls/othertools"
@@ -37,7 +36,7 @@ func Explain(name string) (string, error) {
 
 // explainOwnName returns the documentation of a kind, keyword, topic, module or function, or "".
 func explainOwnName(name string) (string, error) {
-	if reconcilers.KindOf(name) != nil {
+	if port.KindOf(name) != nil {
 		page, err := Page("kinds/" + name + ".md")
 		return withPointers(page), err
 	}
@@ -90,14 +89,14 @@ func extractSection(page, heading string) string {
 // to the given number of columns; 0 disables wrapping.
 func ListKinds(out *plan.Printer, columns int) error {
 	width := 0
-	for _, kind := range reconcilers.All {
+	for _, kind := range port.Kinds() {
 		width = max(width, len(kind.Name))
 	}
 	beside := 0 // width of the summary column; 0 means unlimited
 	if columns > 0 {
 		beside = max(columns-width-2, 20)
 	}
-	for _, kind := range reconcilers.All {
+	for _, kind := range port.Kinds() {
 		lines := plan.Wrap(kindSummary(kind)+".", beside)
 		if err := out.Printf("%-*s  %s\n", width, kind.Name, strings.Join(lines, "\n"+strings.Repeat(" ", width+2))); err != nil {
 			return err

@@ -7,7 +7,6 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 )
 
@@ -16,7 +15,7 @@ type object = map[string]any
 // Schema returns the JSON Schema of a scroll: one property per kind, and within it one property per label.
 func Schema() object {
 	kinds, defs := object{}, object{}
-	for _, kind := range reconcilers.All {
+	for _, kind := range port.Kinds() {
 		kinds[kind.Name] = object{"description": kindSummary(kind) + ".", "type": "object", "additionalProperties": object{"$ref": "#/$defs/" + kind.Name}}
 		args, required := object{}, []string{}
 		for _, attr := range kind.Attrs {
@@ -80,7 +79,7 @@ type snippet struct {
 func Snippets() (map[string]snippet, error) {
 	all := map[string]snippet{}
 	used := map[string][]string{} // each argument's descriptions, one per kind
-	for _, kind := range reconcilers.All {
+	for _, kind := range port.Kinds() {
 		text, err := Page("kinds/" + kind.Name + ".md")
 		if err != nil {
 			return nil, err

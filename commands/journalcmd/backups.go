@@ -17,7 +17,8 @@ import (
 	"golem/commands/command"
 	"golem/commands/display"
 	"golem/plan"
-	"golem/reconcilers"
+	"golem/reconcilers/backup"
+	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -90,7 +91,7 @@ func backupFromArgs(env *command.Env, r *state.Reader) (*state.Kept, error) {
 	if env.Args.Len() != 1 {
 		return nil, env.Usagef("it needs one ID; golem backups list shows them")
 	}
-	if reconcilers.IsCheckpointID(env.Args.First()) {
+	if checkpoint.IsID(env.Args.First()) {
 		return nil, refuseCheckpoint(env, env.Args.First())
 	}
 	return findBackup(r, env.Args.First())
@@ -119,15 +120,15 @@ func (opts *backupsOptions) runDelete(ctx context.Context, env *command.Env) err
 		return env.Usagef("it needs IDs, or --all; golem backups list shows them")
 	}
 	var backups []*state.Kept
-	var checkpoints []*reconcilers.Checkpoint
+	var checkpoints []*checkpoint.Checkpoint
 	err := env.WithReader(func(r *state.Reader) (err error) {
 		if opts.all {
 			backups, err = r.KeptList()
 		}
 		for _, text := range env.Args.Slice() {
-			if reconcilers.IsCheckpointID(text) {
+			if checkpoint.IsID(text) {
 				c, findErr := findCheckpoint(env, text)
-				if !slices.ContainsFunc(checkpoints, func(other *reconcilers.Checkpoint) bool { return other != nil && other.ID == text }) {
+				if !slices.ContainsFunc(checkpoints, func(other *checkpoint.Checkpoint) bool { return other != nil && other.ID == text }) {
 					checkpoints, err = append(checkpoints, c), errors.Join(err, findErr)
 				}
 				continue
@@ -243,7 +244,7 @@ func (opts *backupsOptions) restoreBackup(ctx context.Context, env *command.Env)
 		return err
 	}
 	if opts.to == "" {
-		switch name, err := reconcilers.RestoreDatabase(ctx, env.Host, r, k); {
+		switch name, err := backup.RestoreDatabase(ctx, env.Host, r, k); {
 		case err != nil:
 			return err
 		case name != "":

@@ -11,7 +11,7 @@ import (
 
 	"golem/commands/command"
 	"golem/plan"
-	"golem/reconcilers"
+	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/data/history"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -34,7 +34,7 @@ type checkpointRow struct {
 
 // checkpointRows lists the checkpoints of all scrolls, oldest first.
 func checkpointRows(env *command.Env, journal history.Journal) ([]checkpointRow, error) {
-	all, err := history.ReadAll(journal, reconcilers.CheckpointsOn(env.Host))
+	all, err := history.ReadAll(journal, checkpoint.StoreOn(env.Host))
 	rows := []checkpointRow{}
 	for _, h := range all {
 		for _, c := range h.Checkpoints {
@@ -69,12 +69,12 @@ func printCheckpoints(out *plan.Printer, all []checkpointRow) error {
 	return out.Say("golem rollback --data-from REVISION restores a checkpoint, with its code.")
 }
 
-func findCheckpoint(env *command.Env, id string) (*reconcilers.Checkpoint, error) {
-	all, err := reconcilers.CheckpointsOn(env.Host).List()
+func findCheckpoint(env *command.Env, id string) (*checkpoint.Checkpoint, error) {
+	all, err := checkpoint.StoreOn(env.Host).List()
 	if err != nil {
 		return nil, err
 	}
-	at := slices.IndexFunc(all, func(c *reconcilers.Checkpoint) bool { return c.ID == id })
+	at := slices.IndexFunc(all, func(c *checkpoint.Checkpoint) bool { return c.ID == id })
 	if at < 0 {
 		return nil, port.WithHint(fmt.Sprintf("find checkpoint %s: there is none", id), backupsHint)
 	}
@@ -90,12 +90,12 @@ func refuseCheckpoint(env *command.Env, id string) error {
 	return port.WithHint(fmt.Sprintf("%s is a checkpoint, and no single file", id), fmt.Sprintf("golem rollback --data-from %s@%s restores it", c.Scroll, c.ID))
 }
 
-func deleteCheckpoints(ctx context.Context, env *command.Env, all []*reconcilers.Checkpoint) error {
+func deleteCheckpoints(ctx context.Context, env *command.Env, all []*checkpoint.Checkpoint) error {
 	journal, err := env.OpenJournal(ctx) // for its lock
 	if err != nil {
 		return err
 	}
-	store := reconcilers.CheckpointsOn(env.Host)
+	store := checkpoint.StoreOn(env.Host)
 	if store.HasPending() {
 		return errors.Join(port.WithHint("delete a checkpoint: an interrupted run may still need it", "run golem recover first"), journal.Close())
 	}

@@ -15,7 +15,7 @@ import (
 	"golem/commands/modules"
 	"golem/commands/runcmd"
 	"golem/plan"
-	"golem/reconcilers"
+	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/data/history"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -86,7 +86,7 @@ type pruneResult struct {
 }
 
 func pruneHistory(env *command.Env, journal *state.Journal, before time.Time) (result pruneResult, err error) {
-	oldest, err := history.KeepRevisions(journal, reconcilers.CheckpointsOn(env.Host))
+	oldest, err := history.KeepRevisions(journal, checkpoint.StoreOn(env.Host))
 	if err != nil {
 		return result, err
 	}
@@ -123,7 +123,7 @@ func pruneSecrets(env *command.Env, journal *state.Journal, before time.Time) (p
 	}
 	deleted, busy, err1 := modules.DeleteOldReleases(env.Host.Root, snap.Applied)
 	backups, err2 := journal.KeptList()
-	checkpoints, err3 := reconcilers.CheckpointsOn(env.Host).List()
+	checkpoints, err3 := checkpoint.StoreOn(env.Host).List()
 	places := placesThatStay(env.JournalPath, len(backups), pruned.Owed, busy, modules.ReusedBuilds(snap.Applied))
 	if n := len(checkpoints); n > 0 {
 		places = slices.Insert(places, 1, plan.Count(n, "checkpoint", "checkpoints")+" of applications' data: see golem backups list, and golem backups delete")

@@ -11,7 +11,7 @@ import (
 	"golem/apply"
 	"golem/commands/command"
 	"golem/plan"
-	"golem/reconcilers"
+	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -177,7 +177,7 @@ func renameScroll(ctx context.Context, env *command.Env) error {
 		if err := command.CheckLineageExists(fmt.Sprintf("rename %q to %q", old, name), old, snap); err != nil {
 			return err
 		}
-		if reconcilers.CheckpointsOn(env.Host).HasPending() {
+		if checkpoint.StoreOn(env.Host).HasPending() {
 			return port.WithHint(fmt.Sprintf("rename %q: an interrupted run has left a checkpoint unfinished", old), "run golem recover first")
 		}
 		return apply.CheckRename(snap, old, name)
@@ -186,7 +186,7 @@ func renameScroll(ctx context.Context, env *command.Env) error {
 		return err
 	}
 	if err = apply.Rename(journal, old, name); err == nil {
-		err = reconcilers.CheckpointsOn(env.Host).Rename(old, name)
+		err = checkpoint.StoreOn(env.Host).Rename(old, name)
 	}
 	if err := errors.Join(err, journal.Close()); err != nil {
 		return err

@@ -12,7 +12,7 @@ import (
 	hclschema "github.com/hashicorp/hcl-lang/schema"
 	"github.com/zclconf/go-cty/cty"
 
-	"golem/reconcilers"
+	"golem/reconcilers/port"
 	"golem/reconcilers/system/facts"
 	"golem/reconcilers/verify/checks"
 	"golem/scrolls"
@@ -27,7 +27,7 @@ var scrollArguments = []string{"source", "for_each", "when", "needs", "needed_by
 // scrollSchema returns the hcl-lang schema of a scroll: its blocks and arguments, with their documentation.
 func scrollSchema(p Golem) *hclschema.BodySchema {
 	inner := p.policySchema()
-	for _, kind := range reconcilers.All {
+	for _, kind := range port.Kinds() {
 		body := kindBodySchema(kind.Attrs, kind.LabelAttr)
 		maps.Copy(body.Attributes, p.keywordBodySchema("for_each", "when", "protect", "on_undeclare", "moved_from").Attributes)
 		inner[kind.Name] = blockSchema(cmp.Or(kind.LabelAttr, "label"), body, kind.Doc)

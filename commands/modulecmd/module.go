@@ -10,7 +10,6 @@ import (
 
 	"golem/commands/command"
 	"golem/plan"
-	"golem/reconcilers"
 )
 
 // Command defines golem for-module.
@@ -27,7 +26,7 @@ func run(ctx context.Context, env *command.Env) error {
 		fmt.Fprintln(env.UI.Stdout, "Only the steps and scripts of golem's modules call this command. Each module's README.md describes its scripts.")
 		return nil
 	}
-	err := reconcilers.ForModule(ctx, env.Host, env.Version, env.Args.Slice(), env.UI.Stdout)
+	err := runForModule(ctx, env.Host, env.Version, env.Args.Slice(), env.UI.Stdout)
 	if err == nil || errors.Is(err, context.Canceled) {
 		return err
 	}

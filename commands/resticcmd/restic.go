@@ -16,7 +16,7 @@ import (
 	"golem/apply"
 	"golem/commands/command"
 	"golem/plan"
-	"golem/reconcilers"
+	"golem/reconcilers/backup"
 	"golem/reconcilers/port"
 )
 
@@ -121,7 +121,7 @@ func runProgram(ctx context.Context, env *command.Env, args ...string) error {
 		}
 	}
 	run := func() error {
-		return reconcilers.Restic(ctx, env.Host, env.Version, append([]string{env.Spec.Name}, args...), env.UI.Stdin, env.UI.Stdout, env.UI.Stderr)
+		return backup.Run(ctx, env.Host, env.Version, append([]string{env.Spec.Name}, args...), env.UI.Stdin, env.UI.Stdout, env.UI.Stderr)
 	}
 	var err error
 	hasRestored := port.WatchRestores()

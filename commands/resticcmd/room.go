@@ -6,7 +6,7 @@ import (
 
 	"golem/commands/command"
 	"golem/plan"
-	"golem/reconcilers"
+	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/data/history"
 	"golem/state"
 )
@@ -34,7 +34,7 @@ func withRoom(env *command.Env, work func() error) error {
 // deleteCheckpoints calls remove under the journal's lock, and names each deletion. If a run has the lock, it leaves the
 // checkpoints to that run.
 func deleteCheckpoints(env *command.Env, remove func(*history.Retention) error) {
-	if all, err := reconcilers.CheckpointsOn(env.Host).List(); err == nil && len(all) == 0 {
+	if all, err := checkpoint.StoreOn(env.Host).List(); err == nil && len(all) == 0 {
 		return // a rebuilt host must not get a journal here
 	}
 	journal, err := state.Open(env.JournalPath, env.JournalOptions())
@@ -43,7 +43,7 @@ func deleteCheckpoints(env *command.Env, remove func(*history.Retention) error) 
 	}
 	if err == nil {
 		var r *history.Retention
-		if r, err = history.ReadRetention(journal, reconcilers.CheckpointsOn(env.Host)); err == nil {
+		if r, err = history.ReadRetention(journal, checkpoint.StoreOn(env.Host)); err == nil {
 			err = remove(r)
 		}
 		for _, sentence := range r.Deletions {

@@ -11,7 +11,7 @@ import (
 	"golem/commands/secrets"
 	"golem/commands/ui"
 	"golem/plan"
-	"golem/reconcilers"
+	"golem/reconcilers/data/pending"
 	"golem/state"
 )
 
@@ -55,7 +55,7 @@ func (a *approval) approve(ctx context.Context, journal *state.Journal, p *plan.
 		return false, err
 	}
 	err := secrets.Record(journal, a.goal.desiredScroll())
-	a.isApproved, a.plannedKey, a.plannedSnapshot = true, keyInFile(a.env), reconcilers.PendingSnapshot(a.env.Host)
+	a.isApproved, a.plannedKey, a.plannedSnapshot = true, keyInFile(a.env), pending.WaitingSnapshot(a.env.Host)
 	if entry := a.goal.inventoryEntry(); err == nil && entry != "" {
 		err = recordEntry(a.env, journal, a.goal.lineage, entry)
 	}

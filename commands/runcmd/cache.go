@@ -18,8 +18,9 @@ import (
 	"golem/commands/load"
 	"golem/plan"
 	"golem/plan/unchanged"
-	"golem/reconcilers"
+	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/host"
+	"golem/reconcilers/port"
 	"golem/reconcilers/system/facts"
 	"golem/scrolls"
 	"golem/state"
@@ -41,7 +42,7 @@ func newPlanCache(pl *planner) *planCache { return &planCache{env: pl.env, plann
 // isCacheable reports whether the command line asks for the plain plan of a whole scroll. Only that plan is cached.
 func (opts *plannerOptions) isCacheable(env *command.Env) bool {
 	isWholePlan := opts.appliesScroll() && opts.choice() == nil && !opts.noObserve
-	if env.Host != nil && (reconcilers.CheckpointsOn(env.Host).HasPending() || env.HasCheckpointOnFullDisk()) {
+	if env.Host != nil && (checkpoint.StoreOn(env.Host).HasPending() || env.HasCheckpointOnFullDisk()) {
 		return false
 	}
 	if opts.noCache || !isWholePlan || slices.ContainsFunc(env.Global.VarFiles, load.IsPipe) {
@@ -150,7 +151,7 @@ func (c *planCache) store(scroll *scrolls.Scroll, p *plan.Plan) {
 func hasOnlyTracedBlocks(scroll *scrolls.Scroll) bool {
 	known := []string{"scroll", "variable", "locals", "output", "policy", "retention", "adopt", "check", "precondition"}
 	for name := range scroll.BlockTypes() {
-		if !slices.Contains(known, name) && reconcilers.KindOf(name) == nil {
+		if !slices.Contains(known, name) && port.KindOf(name) == nil {
 			return false
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"golem/apply"
 	"golem/commands/command"
 	"golem/commands/fleet"
-	"golem/reconcilers"
+	"golem/reconcilers/system/stopped"
 	"golem/reconcilers/verify/checks"
 	"golem/scrolls"
 	"golem/state"
@@ -42,7 +42,7 @@ func compareChecks(ctx context.Context, env *command.Env, request *fleet.HealthR
 	if err != nil {
 		return result, err
 	}
-	_, stoppedBefore := reconcilers.StoppedByBackup(env.Host)
+	_, stoppedBefore := stopped.ByBackup(env.Host)
 	if stoppedBefore != "" {
 		return fleet.HealthResult{NotChecked: "a backup has stopped " + stoppedBefore}, nil
 	}
@@ -53,7 +53,7 @@ func compareChecks(ctx context.Context, env *command.Env, request *fleet.HealthR
 	if len(result.Comparison.Worse) == 0 || ctx.Err() != nil {
 		return result, nil
 	}
-	if _, stoppedSince := reconcilers.StoppedByBackup(env.Host); stoppedSince != "" {
+	if _, stoppedSince := stopped.ByBackup(env.Host); stoppedSince != "" {
 		return fleet.HealthResult{NotChecked: "a backup has stopped " + stoppedSince}, nil
 	}
 	if request.NotifiesHook && !env.Job.IsAttended {

@@ -9,8 +9,10 @@ import (
 	"golem/apply"
 	"golem/commands/command"
 	"golem/plan"
-	"golem/reconcilers"
+	"golem/reconcilers/backup/interlock"
+	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/stopped"
 	"golem/reconcilers/verify/checks"
 	"golem/scrolls"
 	"golem/state"
@@ -64,7 +66,7 @@ func (r *runner) mustWait(err error) bool {
 
 // hasSeenStop reports whether a backup has units stopped, or may have had while the run was planning.
 func (r *runner) hasSeenStop() bool {
-	_, stopped := reconcilers.StoppedByBackup(r.env.Host)
+	_, stopped := stopped.ByBackup(r.env.Host)
 	return stopped != "" || !r.interlock.IsHeldOff(r.env.Host)
 }
 
@@ -80,7 +82,7 @@ func (r *runner) applyHeldOff(ctx context.Context, reboot *reboot, o apply.Optio
 	}
 	const planningTime = time.Minute
 	rollsBack := pending != nil && (pending.Worse || pending.Boot != o.Host.BootID() || pending.Due < checks.Uptime(o.Host)+planningTime)
-	isUnsettled := snap.Unsettled() || reconcilers.CheckpointsOn(o.Host).HasPending()
+	isUnsettled := snap.Unsettled() || checkpoint.StoreOn(o.Host).HasPending()
 	if isUnsettled || rollsBack || o.Try { // apply.Run would change the host, or run the command, before it asks
 		return &apply.Report{}, errHeldOff
 	}
@@ -107,7 +109,7 @@ func (r *runner) announceAtEachLeaf(tell func(apply.Event)) func(apply.Event) {
 // interruptBackup is for a recovery, an automatic rollback, and the steps of a reboot, which are all urgent. It keeps backups
 // off until the host is closed. lockTimeout limits the wait for a restore by hand.
 func interruptBackup(ctx context.Context, env *command.Env, lockTimeout time.Duration) error {
-	lock := &reconcilers.Interlock{}
+	lock := &interlock.Run{}
 	env.Host.AtClose = append(env.Host.AtClose, lock.Close)
 	if err := lock.Announce(env.Host); err != nil {
 		return err
@@ -116,8 +118,8 @@ func interruptBackup(ctx context.Context, env *command.Env, lockTimeout time.Dur
 }
 
 // waitForBackup says why the run waits, even with --quiet. Under --on, the controller shows that beside the host's name.
-func waitForBackup(ctx context.Context, env *command.Env, lock *reconcilers.Interlock, isUrgent bool, lockTimeout time.Duration) error {
-	return lock.Wait(ctx, env.Host, isUrgent, lockTimeout, func(text string) {
+func waitForBackup(ctx context.Context, env *command.Env, lock *interlock.Run, isUrgent bool, lockTimeout time.Duration) error {
+	return lock.Wait(ctx, env.Host, interlock.WaitOptions{IsUrgent: isUrgent, LockTimeout: lockTimeout, Say: func(text string) {
 		job := env.Job
 		sendsToController := job != nil && (job.SendProgress || job.SendEventLog)
 		if sendsToController && !job.StreamStdout {
@@ -126,7 +128,7 @@ func waitForBackup(ctx context.Context, env *command.Env, lock *reconcilers.Inte
 			return
 		}
 		env.UI.Warn("golem: ", text)
-	})
+	}})
 }
 
 // openJournalForRollback returns the journal once the deadline of the pending run has passed, and no backup is in the way.

@@ -16,7 +16,6 @@ import (
 	"golem/commands/command"
 	"golem/commands/fleet"
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -85,7 +84,7 @@ func (pl *planner) savePlan(ctx context.Context, file string, g goal, p *plan.Pl
 	}
 	if err == nil {
 		var files map[string]string
-		if body.Tried, files, err = reconcilers.Trials(pl.env.Host); err == nil {
+		if body.Tried, files, err = plan.Trials(pl.env.Host); err == nil {
 			err = body.AddFiles(files)
 		}
 	}
@@ -125,7 +124,7 @@ func (r *runner) applySavedPlan(ctx context.Context) error {
 	if err := saved.Unpack(dir, key); err != nil {
 		return err
 	}
-	if err := reconcilers.Recall(r.env.Host, saved.Body.Tried, dir); err != nil {
+	if err := plan.Recall(r.env.Host, saved.Body.Tried, dir); err != nil {
 		return err
 	}
 	setGCPace(gcPace{growthAfterLoading, len(saved.Body.Prints)})

@@ -12,9 +12,9 @@ import (
 	"golem/commands/fleet"
 	"golem/commands/load"
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/facts"
+	"golem/reconcilers/upgrade"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -218,7 +218,7 @@ func (pl *planner) planFromSnapshot(ctx context.Context, g goal, journal *state.
 		if err != nil {
 			return nil, err
 		}
-		if in.Scroll, err = reconcilers.WithUpgradeBlocks(g.scroll, blocks, false); err != nil {
+		if in.Scroll, err = upgrade.WithBlocks(g.scroll, blocks, false); err != nil {
 			return nil, err
 		}
 	}
@@ -253,12 +253,12 @@ func (pl *planner) planWithTrials(ctx context.Context, g goal, p *plan.Plan) (*p
 	defer journal.Close()
 	w := port.NewWorld(pl.env.Host, journal)
 	defer w.Close()
-	w.SetRecords(snap.Records) // so that reconcilers.Try knows which files are managed, and which hold secrets
+	w.SetRecords(snap.Records) // so that plan.Try knows which files are managed, and which hold secrets
 	w.Ledger = snap.Ledger
 	tried := false
 	for _, leaf := range p.Leaves {
 		for _, t := range leaf.Turns {
-			did, err := reconcilers.Try(ctx, w, []*port.Turn{t})
+			did, err := plan.Try(ctx, w, []*port.Turn{t})
 			if ctx.Err() != nil {
 				return nil, ctx.Err()
 			}

@@ -17,7 +17,7 @@ import (
 	"golem/apply"
 	"golem/commands/command"
 	"golem/plan"
-	"golem/reconcilers"
+	"golem/reconcilers/backup/interlock"
 	"golem/reconcilers/verify/checks"
 	"golem/state"
 )
@@ -293,7 +293,7 @@ func FinishRebootCommand() *command.Spec {
 			if len(result.Failures) > 0 {
 				runFailureHook(ctx, env, nil, errors.New(result.Text()))
 			}
-			if err := reconcilers.ResumeBackup(ctx, env.Host); err != nil {
+			if err := interlock.ResumeBackup(ctx, env.Host); err != nil {
 				env.UI.PrintError(fmt.Errorf("repeat the backup that the reboot has ended: %w", err)) // exit 0, or systemd would restart the unit
 			}
 			return nil

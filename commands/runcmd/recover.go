@@ -9,7 +9,8 @@ import (
 	"golem/apply"
 	"golem/commands/command"
 	"golem/commands/display"
-	"golem/reconcilers"
+	"golem/reconcilers/data/checkpoint"
+	"golem/reconcilers/system/systemd"
 	"golem/state"
 )
 
@@ -50,11 +51,11 @@ func (opts *recoverOptions) run(ctx context.Context, env *command.Env) error {
 	}); err != nil {
 		return err
 	}
-	queued, err := reconcilers.Services.Queued(ctx, env.Host)
+	queued, err := systemd.Queued(ctx, env.Host)
 	if err != nil {
 		return err
 	}
-	isUnsettled := snap.Unsettled() || reconcilers.CheckpointsOn(env.Host).HasPending()
+	isUnsettled := snap.Unsettled() || checkpoint.StoreOn(env.Host).HasPending()
 	hasWork := isUnsettled || pinned || snap.Pending != nil || len(queued) > 0
 	if !hasWork {
 		return printRecovered(env, nil)

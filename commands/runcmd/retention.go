@@ -7,7 +7,7 @@ import (
 
 	"golem/apply"
 	"golem/commands/command"
-	"golem/reconcilers"
+	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/data/history"
 	"golem/scrolls"
 	"golem/state"
@@ -19,7 +19,7 @@ const pruneInterval = 24 * time.Hour
 func applyRetention(env *command.Env, journal *state.Journal) {
 	settings, err := env.HostSettings()
 	if err == nil && settings.Retention != nil {
-		if _, err = history.KeepRevisions(journal, reconcilers.CheckpointsOn(env.Host)); err == nil {
+		if _, err = history.KeepRevisions(journal, checkpoint.StoreOn(env.Host)); err == nil {
 			err = PruneIfDue(journal, *settings.Retention, command.Now())
 		}
 	}

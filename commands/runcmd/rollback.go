@@ -17,7 +17,7 @@ import (
 	"golem/commands/fleet/notes"
 	"golem/commands/load"
 	"golem/commands/remote"
-	"golem/reconcilers"
+	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -193,7 +193,7 @@ func (opts *rollbackOptions) findGoal(ctx context.Context, env *command.Env, loa
 		}
 		g.lineage, to = name, rev
 	}
-	if opts.dataFrom.IsSet && reconcilers.IsCheckpointID(to) {
+	if opts.dataFrom.IsSet && checkpoint.IsID(to) {
 		g.rollbackTo.DataID = to
 	} else if given.IsSet {
 		n, err := strconv.Atoi(to)

@@ -13,7 +13,7 @@ import (
 	"golem/commands/fleet"
 	"golem/commands/secrets"
 	"golem/plan"
-	"golem/reconcilers"
+	"golem/reconcilers/backup/interlock"
 	"golem/reconcilers/system/facts"
 	"golem/reconcilers/verify/checks"
 	"golem/state"
@@ -26,7 +26,7 @@ type runner struct {
 	planner *planner
 	cache   *planCache
 
-	interlock reconcilers.Interlock
+	interlock interlock.Run
 	isHeldOff bool // a backup or restore is at work, so the run must not change the host; see interlock.go
 
 	goal            goal           // zero until execute is called

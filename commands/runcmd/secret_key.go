@@ -12,7 +12,7 @@ import (
 	"golem/commands/secrets"
 	"golem/internal/pattern"
 	"golem/plan"
-	"golem/reconcilers"
+	"golem/reconcilers/data/pending"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -86,7 +86,7 @@ func (a *approval) whyOutdated() string {
 		return ""
 	}
 	ready := ""
-	if snapshot := reconcilers.PendingSnapshot(a.env.Host); snapshot != "" && a.plannedSnapshot == "" {
+	if snapshot := pending.WaitingSnapshot(a.env.Host); snapshot != "" && a.plannedSnapshot == "" {
 		ready = "Ready to restore " + plan.Printable(snapshot) + ".\n"
 	}
 	switch {

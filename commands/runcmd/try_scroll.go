@@ -15,7 +15,6 @@ import (
 
 	"golem/commands/command"
 	"golem/commands/load"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -132,7 +131,7 @@ func (opts *tryOptions) scrollText(name string, revision int, argv []string) (st
 	if revision > 0 && !opts.hcl.IsSet {
 		attrs["env"] = map[string]any{"GOLEM_TRY_REVISION": strconv.Itoa(revision)}
 	}
-	return fmt.Sprintf("name = %q\n\n%s", name, scrolls.WriteGlyph(reconcilers.KindOf("command").Kind, name, attrs)), nil
+	return fmt.Sprintf("name = %q\n\n%s", name, scrolls.WriteGlyph(port.KindOf("command").Kind, name, attrs)), nil
 }
 
 // tryInputsComment precedes the command in the scroll that --hcl writes.

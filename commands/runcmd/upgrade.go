@@ -10,8 +10,8 @@ import (
 
 	"golem/apply"
 	"golem/commands/command"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
+	"golem/reconcilers/upgrade"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -87,7 +87,7 @@ func (opts *runOptions) upgradeGoalAsRoot(env *command.Env) (goal, error) {
 // upgradeGoal returns the goal of golem upgrade, plan --upgrade and rollback --upgrade.
 func (opts *plannerOptions) upgradeGoal(env *command.Env, withReboot bool) (g goal, err error) {
 	g = goal{command: "upgrade", lineage: port.UpgradeLineage}
-	request := reconcilers.UpgradeWish{
+	request := upgrade.Wish{
 		Security: opts.upgrade.security, Full: opts.upgrade.full, Reboots: withReboot, Kept: scrolls.DefaultUpgrades,
 		Packages: slices.Concat(env.Args.Slice(), opts.targets), Excluded: opts.excludes,
 	}
@@ -111,7 +111,7 @@ func (opts *plannerOptions) upgradeGoal(env *command.Env, withReboot bool) (g go
 		request.Kept = settings.Upgrades
 	}
 	policies, err := env.HostPolicies()
-	g.scroll = reconcilers.UpgradeScroll(request, policies[""])
+	g.scroll = upgrade.Scroll(request, policies[""])
 	return g, err
 }
 
@@ -127,7 +127,7 @@ func upgradeToRollBack(env *command.Env) (int64, error) {
 		steps = slices.Concat(steps, snap.Dead.Steps)
 	}
 	for _, step := range steps {
-		switch was, err := reconcilers.ReadUpgrade(step); {
+		switch was, err := upgrade.ReadStep(step); {
 		case err != nil:
 			return 0, err
 		case was != nil && step.Status == state.Done && was.WhyItStays() != nil: // recovery keeps this upgrade
@@ -135,7 +135,7 @@ func upgradeToRollBack(env *command.Env) (int64, error) {
 			return was.Number, nil
 		}
 	}
-	all, err := reconcilers.Upgrades(snap)
+	all, err := upgrade.InSnapshot(snap)
 	switch {
 	case err != nil:
 		return 0, err

@@ -17,7 +17,6 @@ import (
 	"golem/commands/load"
 	"golem/commands/remote"
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/facts"
 	"golem/scrolls"
@@ -170,7 +169,7 @@ func starterScroll(env *command.Env, name string) (string, error) {
 		}
 		path = filepath.Join(home, "hello.txt")
 	}
-	file := scrolls.WriteGlyph(reconcilers.KindOf("file").Kind, path, scrolls.Attrs{"content": "This host is configured by golem.\n"})
+	file := scrolls.WriteGlyph(port.KindOf("file").Kind, path, scrolls.Attrs{"content": "This host is configured by golem.\n"})
 	glyphs := "# A file with this text. If you remove the block, the original comes back.\n" + string(file) +
 		"\n# More to start from: remove the \"# \" in front. golem explain lists all kinds.\n"
 	for _, more := range exampleGlyphs(env) {

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/port"
+	"golem/reconcilers/verify/effect"
 	"golem/state"
 )
 
@@ -35,7 +35,7 @@ type Host struct {
 	Pending       *plan.PendingJSON `json:"pending"` // the run that waits to be confirmed
 	Busy          *state.Holder     `json:"busy"`
 	// NotInEffect lists the services that have not loaded a changed file.
-	NotInEffect []reconcilers.NotInEffect `json:"not_in_effect"`
+	NotInEffect []effect.Finding `json:"not_in_effect"`
 	// FailedFirstRun is a failed apply that matches no applied scroll (see NoScroll). JSON shows it only as a problem.
 	FailedFirstRun *Run `json:"-"`
 	// LacksApt is true if golem upgrade cannot run on the host.

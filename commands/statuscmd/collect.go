@@ -17,10 +17,15 @@ import (
 	"golem/commands/runcmd"
 	"golem/commands/status"
 	"golem/plan"
-	"golem/reconcilers"
+	"golem/reconcilers/backup"
+	"golem/reconcilers/backup/interlock"
+	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/stopped"
+	"golem/reconcilers/upgrade"
 	"golem/reconcilers/verify/checks"
+	"golem/reconcilers/verify/effect"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -50,7 +55,7 @@ func (c *collector) collect(ctx context.Context) (err error) {
 	for _, scroll := range applied {
 		plan.LearnSecrets(&c.env.Host.Secrets, scroll, nil, nil)
 	}
-	c.Busy, c.world = cmp.Or(c.snap.Busy, reconcilers.RunningRestore(c.env.Host)), port.NewWorld(c.env.Host, c.journal)
+	c.Busy, c.world = cmp.Or(c.snap.Busy, interlock.RunningRestore(c.env.Host)), port.NewWorld(c.env.Host, c.journal)
 	defer c.world.Close()
 	c.world.SetRecords(c.snap.Records)
 	if c.LastUpgrade, err = c.lastRun(port.UpgradeLineage); err != nil {
@@ -67,7 +72,7 @@ func (c *collector) collect(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if _, stopped := reconcilers.StoppedByBackup(c.env.Host); stopped != "" && c.Busy == nil {
+	if _, stopped := stopped.ByBackup(c.env.Host); stopped != "" && c.Busy == nil {
 		c.AddProblem(status.Note, "", "a backup is running, and has stopped "+stopped, "")
 	}
 	if c.env.Host.Booted {
@@ -106,7 +111,7 @@ func (c *collector) addUnknown(subject string, err error) {
 
 // addBackupNotes adds the last verification of the backup. The module's check reports one that has failed.
 func (c *collector) addBackupNotes() error {
-	notes, err := reconcilers.BackupNotes(c.env.Host)
+	notes, err := backup.Notes(c.env.Host)
 	for _, note := range notes {
 		c.AddProblem(status.Note, "", note.Text, note.Next)
 	}
@@ -244,7 +249,7 @@ func (c *collector) driftOf(ctx context.Context, name string) []status.Finding {
 	all := []status.Finding{}
 	for _, moved := range plan.CompareDrift(p, nil).Moved {
 		applied, _ := c.snap.InForce(moved.Key)
-		description := c.env.Host.Secrets.Redact(reconcilers.Description(applied.Glyph))
+		description := c.env.Host.Secrets.Redact(port.DescriptionOf(applied.Glyph))
 		all = append(all, status.Finding{Name: string(moved.Key), Cause: c.env.UI.OneLine(moved.Found), Description: description})
 	}
 	return all
@@ -300,7 +305,7 @@ func (c *collector) addBreaks(ctx context.Context) error {
 // addNotInEffect lists the services that have yet to reload a file changed by a scroll.
 func (c *collector) addNotInEffect(ctx context.Context, applied []*scrolls.Scroll) error {
 	ignored, err := checkcmd.IgnoredChecks(c.env, applied)
-	byScroll := reconcilers.StillNotInEffect(ctx, c.world, c.snap.NotInEffect, ignored)
+	byScroll := effect.Status(ctx, c.world, c.snap.NotInEffect, ignored)
 	for _, scroll := range applied { // a destroyed scroll may have left a unit with its settings
 		for _, f := range byScroll[scroll.Name] {
 			c.NotInEffect = append(c.NotInEffect, f)
@@ -311,7 +316,7 @@ func (c *collector) addNotInEffect(ctx context.Context, applied []*scrolls.Scrol
 }
 
 func (c *collector) addUpgrades(ctx context.Context) (err error) {
-	key, hasApt := reconcilers.UpgradesKey(c.world)
+	key, hasApt := upgrade.WaitingKey(c.world)
 	if !hasApt {
 		c.LacksApt = true
 		if c.LastUpgrade != nil && c.LastUpgrade.Outcome == status.Refused { // golem 1.5.0 noted such a refusal
@@ -329,7 +334,7 @@ func (c *collector) addUpgrades(ctx context.Context) (err error) {
 	}
 	c.world.Timeout = host.QueryTimeout
 	c.Upgrades, err = status.CachedUpgradeCount(c.env.JournalPath, key, func() (status.UpgradeCounts, error) {
-		u, err := reconcilers.WaitingUpgrades(ctx, c.world, blocks)
+		u, err := upgrade.CountWaiting(ctx, c.world, blocks)
 		return status.UpgradeCounts{Waiting: u.All, Security: u.Security, SecurityKeptBack: u.SecurityKeptBack, KeptBack: u.KeptBack}, err
 	})
 	return errors.Join(err, policyErr)
@@ -352,7 +357,7 @@ func (c *collector) addPending() error {
 	case c.Busy != nil:
 	case dead != nil:
 		addUndo(dead.Run.Lineage, "the last "+dead.Run.Command+" was interrupted, and is not cleaned up", "golem recover")
-	case reconcilers.CheckpointsOn(c.env.Host).HasPending():
+	case checkpoint.StoreOn(c.env.Host).HasPending():
 		addUndo("", "a run was interrupted while it copied or moved data, and its services may be stopped", "golem recover")
 	}
 	pendingSteps := map[string]int{}

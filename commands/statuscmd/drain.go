@@ -17,9 +17,10 @@ import (
 	"golem/commands/fleet/rollout"
 	"golem/commands/status"
 	"golem/plan"
-	"golem/reconcilers"
+	"golem/reconcilers/backup/interlock"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/stopped"
 	"golem/state"
 )
 
@@ -143,7 +144,7 @@ func (c *collector) readCondition(ctx context.Context, request *fleet.DrainReque
 
 // checkFitness looks for a pending undo, a failing check, and a failed unit of a scroll.
 func (c *collector) checkFitness(ctx context.Context) (fitness rollout.Fitness, cause string, err error) {
-	if c.Busy = cmp.Or(c.snap.Busy, reconcilers.RunningRestore(c.env.Host)); c.Busy != nil {
+	if c.Busy = cmp.Or(c.snap.Busy, interlock.RunningRestore(c.env.Host)); c.Busy != nil {
 		return rollout.Unknown, "another golem is running there", nil
 	}
 	applied, err := apply.AppliedChecks(c.journal, c.snap, "")
@@ -173,7 +174,7 @@ func (c *collector) checkFitness(ctx context.Context) (fitness rollout.Fitness, 
 			}
 		}
 	}
-	if _, stopped := reconcilers.StoppedByBackup(c.env.Host); stopped != "" {
+	if _, stopped := stopped.ByBackup(c.env.Host); stopped != "" {
 		return rollout.Unknown, "a backup has stopped " + stopped, nil
 	}
 	if !c.env.Host.Booted || !c.env.Host.Systemd() {

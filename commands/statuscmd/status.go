@@ -13,8 +13,8 @@ import (
 	"golem/commands/remote"
 	"golem/commands/status"
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/system/facts"
+	"golem/reconcilers/verify/effect"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -83,7 +83,7 @@ func (opts *statusOptions) run(ctx context.Context, env *command.Env) error {
 	h := &status.Host{
 		FormatVersion: plan.FormatVersion, Name: facts.Hostname(env.Host), Paused: env.CurrentPause(),
 		Problems: []status.Problem{}, Scrolls: []status.Scroll{}, FailedUnits: []status.Finding{}, Reboot: []string{},
-		NotInEffect: []reconcilers.NotInEffect{},
+		NotInEffect: []effect.Finding{},
 	}
 	err = env.WithReader(func(r *state.Reader) error { return (&collector{env: env, journal: r, Host: h}).collect(ctx) })
 	h.Time = status.NormalizeTime(command.Now())

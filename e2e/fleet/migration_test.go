@@ -176,7 +176,7 @@ func testAReleasedPythonAppMigratesOnOneHostFirst(p sharingPair) {
 	const released = "3ab9d3d7"
 	machine.NeedCommit(p.t, released)
 	archive := p.t.TempDir() + "/module.tar"
-	harness.NoError(p.t, harness.Quiet(machine.OfHistory("archive", "--prefix=modules/python-app/", "--output="+archive, released+":commands/modules/python-app")))
+	harness.NoError(p.t, harness.Quiet(machine.OfHistory("archive", "--prefix=modules/python-app/", "--output="+archive, machine.ModulesOf(released)+"/python-app")))
 	harness.NoError(p.t, harness.Quiet(exec.Command("tar", "-xf", archive, "-C", p.Dir)))
 	p.scroll("blog", strings.Replace(fmt.Sprintf(sharingApp, "python-app", "blog"), "\n}", "\n  requirements = null\n}", 1))
 	p.hosts["web1"].Push("echo blog >step")

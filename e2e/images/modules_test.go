@@ -49,7 +49,7 @@ scroll "ordered" {
 // addReleasedModules puts the modules of a released commit beside the scroll.
 func addReleasedModules(m *machine.Machine, commit string) {
 	machine.NeedCommit(m.T, commit)
-	archive, err := machine.OfHistory("archive", "--prefix=modules/", commit+":commands/modules").Output()
+	archive, err := machine.OfHistory("archive", "--prefix=modules/", machine.ModulesOf(commit)).Output()
 	m.Check(err)
 	m.Must("mkdir", "-p", machine.Site)
 	unpack := exec.Command("tar", "-C", m.Inside(machine.Site), "-x")

@@ -72,7 +72,7 @@ func TestGolemSaysNoInternalWord(t *testing.T) {
 	texts := 0
 	for _, dir := range []string{"scrolls", "state", "reconcilers", "plan", "apply", "commands"} {
 		err := filepath.WalkDir("../../"+dir, func(path string, entry fs.DirEntry, err error) error {
-			if err != nil || entry.IsDir() || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") || strings.Contains(path, "/suite/") { // which only tests import
+			if err != nil || entry.IsDir() || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") || strings.Contains(path, "/testkit/") { // which only tests import
 				return err
 			}
 			return eachText(path, func(line int, text string) {

@@ -14,7 +14,7 @@ func TestNewCopiesAndNewNamesOfTheBaseModulesRestartNothing(t *testing.T) {
 	machine.NeedCommit(t, released)
 	h := bootBaseHost(t)
 	m, names := h.m, append([]string{"postgresql"}, baseModules...)
-	old, err := machine.OfHistory(append([]string{"archive", released + ":commands/modules"}, names...)...).Output()
+	old, err := machine.OfHistory(append([]string{"archive", machine.ModulesOf(released)}, names...)...).Output()
 	m.Check(err)
 	m.Write("/root/old.tar", string(old))
 	m.Sh("useradd bob; cd " + machine.Site + "/modules; rm -r *; tar xf /root/old.tar")

@@ -284,7 +284,7 @@ func bootReleasedShop(t *testing.T) (*djangoShop, []string) {
 	s.declare("app", inputs...)
 	s.Must("rm", machine.Site+"/modules/python-app/common.hcl")
 	for _, name := range []string{"main.hcl", "variables.hcl", "make-venv.sh"} {
-		text, err := machine.OfHistory("show", released+":commands/modules/python-app/"+name).Output()
+		text, err := machine.OfHistory("show", machine.ModulesOf(released)+"/python-app/"+name).Output()
 		s.Check(err)
 		s.Write(machine.Site+"/modules/python-app/"+name, string(text))
 	}

@@ -50,7 +50,7 @@ func TestACertificateInItsSecondMonth(t *testing.T) {
 	siteRule(t, m, "a host of the released modules keeps its certificate", func(t *testing.T) {
 		const released = "245d7e80"
 		machine.NeedCommit(t, released)
-		archive, err := machine.OfHistory("archive", released+":commands/modules", "site", "certificate").Output()
+		archive, err := machine.OfHistory("archive", machine.ModulesOf(released), "site", "certificate").Output()
 		m.Check(err)
 		m.Write("/root/released.tar", string(archive))
 		declare(`["a.test", "b.test"]`)

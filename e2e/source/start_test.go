@@ -35,10 +35,10 @@ func effectsAtStart(file *ast.File) (found []string) {
 }
 
 // A table that an init fills is a second description of a kind, whose missing entry nobody notices.
-func TestAKindOnlyDeclaresItsTraitsAtTheStart(t *testing.T) {
+func TestOnlyTheListOfTypesFillsATableAtTheStart(t *testing.T) {
 	declarations := 0
 	eachPackage(t, func(p golemPackage) {
-		if !strings.HasPrefix(p.ImportPath, "golem/reconcilers/") && !isTopInternal(p.ImportPath) {
+		if !strings.HasPrefix(p.ImportPath, "golem/reconcilers") && !isTopInternal(p.ImportPath) {
 			return
 		}
 		for _, name := range p.GoFiles {
@@ -47,16 +47,16 @@ func TestAKindOnlyDeclaresItsTraitsAtTheStart(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, effect := range effectsAtStart(file) {
-				if effect == "port.DeclareTraits" && name == "traits.go" {
+				if p.ImportPath == "golem/reconcilers" && name == "list.go" {
 					declarations++
 					continue
 				}
-				t.Errorf("%s/%s runs %s at the start: state the decision in the kind's Traits, in its traits.go", p.ImportPath, name, effect)
+				t.Errorf("%s/%s runs %s at the start: add a field to port.ResourceType instead", p.ImportPath, name, effect)
 			}
 		}
 	})
-	if declarations == 0 {
-		t.Error("no kind declares traits, so this test sees nothing")
+	if declarations != 1 {
+		t.Errorf("list.go has %d effects at the start, want 1", declarations)
 	}
 }
 

@@ -81,7 +81,7 @@ func conductOf(h *host.Host, g *scrolls.Glyph) port.Conduct {
 
 // hasTriggers takes a glyph of a kind that has traits.
 func hasTriggers(g *scrolls.Glyph) bool {
-	kind := port.TraitsOf(g.Kind).Kind
+	kind := port.KindOf(g.Kind)
 	return kind.Triggers != nil && len(kind.Triggers(g)) > 0
 }
 

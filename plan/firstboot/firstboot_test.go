@@ -12,14 +12,14 @@ import (
 )
 
 // The tests' kinds are named after their conduct before the boot. In a tree, only "starts" waits.
-var (
-	_ = declareKind("works", port.Works, port.Works)
-	_ = declareKind("starts", port.StartsLater, port.StartsLater)
-	_ = declareKind("follows", port.Refuses, port.Follows)
-	_ = declareKind("waits", port.Refuses, port.Waits)
-)
+func init() {
+	declareKind("works", port.Works, port.Works)
+	declareKind("starts", port.StartsLater, port.StartsLater)
+	declareKind("follows", port.Refuses, port.Follows)
+	declareKind("waits", port.Refuses, port.Waits)
+}
 
-func declareKind(name string, inTree, notBooted port.Conduct) *port.Traits {
+func declareKind(name string, inTree, notBooted port.Conduct) {
 	triggers := func(g *scrolls.Glyph) []port.Trigger {
 		if g.Key.Parts()[0] == "reloaded" {
 			return []port.Trigger{{Action: "reload"}}
@@ -27,10 +27,8 @@ func declareKind(name string, inTree, notBooted port.Conduct) *port.Traits {
 		return nil
 	}
 	starts := func(g *scrolls.Glyph) bool { return g.Key.Parts()[0] == "running" }
-	return port.DeclareTraits(port.Traits{
-		Kind: &port.Kind{Kind: scrolls.Kind{Name: name}, Triggers: triggers},
-		Boot: port.BootRule{Tree: inTree, NotBooted: notBooted, Starts: starts},
-	})
+	traits := port.Traits{Boot: port.BootRule{Tree: inTree, NotBooted: notBooted, Starts: starts}}
+	port.Register(&port.ResourceType{Name: name, Kinds: []*port.Kind{{Kind: scrolls.Kind{Name: name}, Triggers: triggers, Traits: traits}}})
 }
 
 func tree() *host.Host   { return &host.Host{} }

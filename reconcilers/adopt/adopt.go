@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"golem/internal/pattern"
-	"golem/reconcilers"
 	"golem/reconcilers/kinds/compose"
 	"golem/reconcilers/kinds/file"
 	"golem/reconcilers/port"
@@ -54,18 +53,18 @@ func Adopt(ctx context.Context, w *port.World, kind, id string) (adopted *Adopte
 			err = &port.AdoptError{Kind: kind, ID: id, Why: string(why)}
 		}
 	}()
-	k := reconcilers.KindOf(kind)
+	k := port.KindOf(kind)
 	if k.NoAdopt != "" {
 		return nil, port.Refuse("%s%s", strings.ToLower(k.NoAdopt[:1]), strings.TrimSuffix(k.NoAdopt[1:], "."))
 	}
-	adopter, ok := reconcilers.Reconcilers[k.Sort].(port.Adopter)
-	if !ok {
+	adopt := port.TypeOf(k.Sort).Adoption.Adopt
+	if adopt == nil {
 		return nil, port.Refuse("golem cannot tell how it is")
 	}
 	if strings.HasPrefix(id, kind+":") && k.Shape == "" {
 		id = strings.Join(scrolls.Key(id).Parts(), ":") // keep further colons, as in the package name libc6:i386
 	}
-	attrs, err := adopter.Adopt(ctx, w, kind, id)
+	attrs, err := adopt(ctx, w, kind, id)
 	if err != nil {
 		return nil, err
 	}

@@ -22,7 +22,7 @@
 // Compose runs these steps in order (ADR 0095). A difference that cannot be declared becomes a remark, which is a
 // comment at the end of the scroll (Draft.Notes).
 //
-//   - draft_files.go reads each file, and compares it with the package's version (scan_shipped.go, internal/edits).
+//   - draft_files.go reads each file, and compares it with the package's version (scan_shipped.go, package edits).
 //   - draft_projects.go handles the files of compose projects.
 //   - draft_leaves.go assigns each item to the leaf of its program.
 //   - draft_references.go follows the paths that configuration files mention (draft_mentions.go) to sites and
@@ -30,7 +30,7 @@
 //   - draft_compiled.go replaces compiled tables by commands, and draft_databases.go adds databases and their users.
 //   - draft_services.go adds services and their triggers, and draft_packages.go the packages that each leaf needs.
 //     draft_install.go adds debconf answers and recommends = false.
-//   - draft_contents.go writes each file's content inline, beside the scroll, or into a variable (internal/secrets).
+//   - draft_contents.go writes each file's content inline, beside the scroll, or into a variable (package secrets).
 //     draft_suspects.go lists the places that may still hold a secret.
 //
 // scan_scope.go keeps all steps away from excluded paths and network file systems. draft_included.go adds the paths of

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"golem/reconcilers"
 	"golem/reconcilers/adopt/edits"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -122,7 +121,7 @@ func (it *item) name() string { return port.Str(it.attrs, it.kind.LabelAttr) }
 
 // declare adds a glyph to the generated scroll. The given reason becomes the comment above it.
 func (c *drafter) declare(kind string, attrs scrolls.Attrs, why string) *item {
-	it := &item{kind: reconcilers.KindOf(kind), attrs: attrs, why: why, expressions: map[string]string{}}
+	it := &item{kind: port.KindOf(kind), attrs: attrs, why: why, expressions: map[string]string{}}
 	if it.label = it.name(); it.label == "" {
 		it.label = path.Base(it.path())
 	}

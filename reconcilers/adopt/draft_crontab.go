@@ -5,7 +5,6 @@ import (
 	"path"
 	"strings"
 
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -50,7 +49,7 @@ func (it *item) asCrontabCommand() {
 	}
 	shell := func(line string) []any { return port.AnyList([]string{"sh", "-c", line, path.Base(it.path())}) }
 	it.label = crontabCommandName(it.path())
-	it.kind, it.attrs = reconcilers.KindOf("command"), scrolls.Attrs{
+	it.kind, it.attrs = port.KindOf("command"), scrolls.Attrs{
 		"name": it.label, "capture": true, "on_change": "rerun",
 		"run":    shell(`printf %s "$TEXT" | crontab -u "$0" -`),
 		"unless": shell(`test "$(crontab -u "$0" -l)" = "$(printf %s "$TEXT")"`),

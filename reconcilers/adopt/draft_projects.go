@@ -6,7 +6,6 @@ import (
 	"path"
 	"slices"
 
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kinds/compose"
 	"golem/reconcilers/port"
@@ -66,7 +65,7 @@ func (c *drafter) renderProject(it *item) {
 		return
 	}
 	body := &content{path: p, data: []byte(argumentsOf(it.attrs).content), isPrivate: c.isPrivate(p, n)}
-	file := &item{leaf: it.leaf, kind: reconcilers.KindOf("file"), attrs: scrolls.Attrs{"path": p}, why: it.why, content: body, expressions: it.expressions}
+	file := &item{leaf: it.leaf, kind: port.KindOf("file"), attrs: scrolls.Attrs{"path": p}, why: it.why, content: body, expressions: it.expressions}
 	if !c.renderFile(file) {
 		return
 	}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"golem/internal/pattern"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/dpkg"
@@ -232,12 +231,12 @@ func (s *scanner) proposeFile(p string, n host.Node, why string) {
 // proposeParts proposes more specific resources in place of a path, like the parameters in a sysctl.d file. It reports
 // whether it found any.
 func (s *scanner) proposeParts(p, why string) bool {
-	for _, kind := range reconcilers.All {
-		reader, ok := reconcilers.Reconcilers[kind.Sort].(port.FileAdopter)
-		if !ok {
+	for _, kind := range port.Kinds() {
+		inFile := port.TypeOf(kind.Sort).Adoption.InFile
+		if inFile == nil {
 			continue
 		}
-		if ids := reader.InFile(s.ctx, s.w, p); len(ids) > 0 {
+		if ids := inFile(s.ctx, s.w, p); len(ids) > 0 {
 			for _, id := range ids {
 				if !slices.ContainsFunc(s.proposals, func(o Proposal) bool { return o.Kind == kind.Name && o.ID == id }) {
 					s.propose(kind.Name, id, host.Quoted(p)+": "+why)

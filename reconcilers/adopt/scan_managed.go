@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kinds/compose"
 	"golem/reconcilers/kinds/service"
@@ -27,12 +26,12 @@ func readManaged(w *port.World, applied []state.Applied) *managed {
 	for _, a := range applied {
 		name := port.ResourceName(a.Sort, a.Resource)
 		m.known[string(a.Key)] = true
-		if kind := reconcilers.KindOf(a.Glyph.Kind); kind != nil && kind.Edit != nil {
+		if kind := port.KindOf(a.Glyph.Kind); kind != nil && kind.Edit != nil {
 			m.edits[name] = append(m.edits[name], a.Glyph)
 			continue
 		}
 		m.known[name] = true
-		for _, p := range slices.Concat(reconcilers.Keeps(w, a.Resource, a.Glyph), reconcilers.Writes(a.Glyph)) {
+		for _, p := range slices.Concat(port.KeptPaths(w, a.Resource, a.Glyph), port.WrittenFiles(a.Glyph)) {
 			m.known[p] = true
 		}
 		if a.Glyph.Kind == "archive" || a.Glyph.Kind == "git" {
@@ -64,7 +63,7 @@ func (m *managed) has(kind, id string) bool { return m.hasWhole(kind, id) || len
 // edits are applied to the packaged text.
 func (m *managed) withoutManagedEdits(p string, shipped, present []byte) (was, now []byte) {
 	put := func(g *scrolls.Glyph, text []byte) []byte {
-		if result, err := reconcilers.KindOf(g.Kind).Edit.Put(g, text, -1); err == nil {
+		if result, err := port.KindOf(g.Kind).Edit.Put(g, text, -1); err == nil {
 			return result.Content
 		}
 		return text // an edit that cannot be applied remains as a difference

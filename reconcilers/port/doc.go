@@ -3,7 +3,7 @@
 //
 // The engine passes a Reconciler a World (the host as the changes planned so far will leave it) and a Request (the
 // glyphs for one resource). The reconciler returns a Turn: the planned change, with its journal entry and its
-// description. Read reconciler.go first, then turn.go and world.go. hooks.go has the optional interfaces.
+// description. Read resource_type.go and reconciler.go first, then turn.go and world.go. table.go looks up types and kinds.
 //
 // A run calls a reconciler in this order:
 //

@@ -12,6 +12,10 @@ import (
 type Kind struct {
 	scrolls.Kind
 	Sort string
+	// Traits has the decisions that every kind must make.
+	Traits Traits
+	// IsInternal is set for a kind whose glyphs only golem itself declares.
+	IsInternal bool
 	// Base is set for kinds that declare a whole path, like file. Edit is set for kinds that edit a file, like line.
 	Base *Base
 	Edit *Edit

@@ -16,7 +16,6 @@ import (
 
 // A stub is a package manager that installs some packages, each with a file in /etc and a user of its name.
 type stub struct {
-	Reconciler
 	name     string
 	installs []string
 	err      error
@@ -24,9 +23,9 @@ type stub struct {
 
 var _ PackageManager = stub{}
 
-func (s stub) Sort() string                      { return s.name }
-func (s stub) KeyOf(resource string) scrolls.Key { return scrolls.MakeKey(s.name, resource) }
-func (s stub) Pending(*World) []string           { return s.installs }
+func (stub) MakerOf(*World, string) (string, error) { return "", nil }
+func (s stub) KeyOf(resource string) scrolls.Key    { return scrolls.MakeKey(s.name, resource) }
+func (s stub) Pending(*World) []string              { return s.installs }
 
 func (s stub) IsInstalled(_ context.Context, _ *World, resource string) (bool, error) {
 	return slices.Contains(s.installs, resource), s.err
@@ -51,9 +50,12 @@ func (s stub) FilesBefore(*World) iter.Seq2[string, []replace.PathNode] {
 	return maps.All(all)
 }
 
-func use(t *testing.T, list ...Reconciler) *World {
-	UseProviders(list)
-	t.Cleanup(func() { UseProviders(nil) })
+func use(t *testing.T, list ...stub) *World {
+	before := known.Swap(nil)
+	t.Cleanup(func() { known.Store(before) })
+	for _, s := range list {
+		Register(&ResourceType{Name: s.name, Packages: s})
+	}
 	return NewWorld(&host.Host{}, nil)
 }
 

@@ -11,13 +11,8 @@ import (
 	"golem/state"
 )
 
-// A Reconciler manages all resources of one type. The package comment gives the order of the calls.
+// A Reconciler is the required part of a ResourceType. The package comment gives the order of the calls.
 type Reconciler interface {
-	// Sort returns the name of the resource type in the journal.
-	Sort() string
-	// Kinds returns the kinds of glyph that declare such resources. It is empty if golem creates them only implicitly,
-	// like pulled container images.
-	Kinds() []*Kind
 	// Locate finds each glyph's resource, taking this run's changes into account. It is called once with all glyphs, so
 	// it can query the host once for all of them. It reports every invalid glyph, not only the first.
 	Locate(ctx context.Context, w *World, glyphs []*scrolls.Glyph, gone []Gone) (map[*scrolls.Glyph]Spot, []Mistake, error)
@@ -26,15 +21,7 @@ type Reconciler interface {
 	Turn(ctx context.Context, w *World, r Request) (*Turn, error)
 	// Prepare adds prerequisites, like parent directories, to a planned change, and checks for obstacles.
 	// Changes are prepared in execution order, and each may assume that the earlier ones have run.
-	Prepare(w *World, t *Turn) error
-	// Sweep plans the removal of resources that golem created implicitly and no longer needs, like dependencies.
-	Sweep(ctx context.Context, w *World) ([]*Turn, error)
-	// Batch returns n >= 1 such that the first n planned changes can be applied together. They then share one journal
-	// commit, and one set of disk syncs or one transaction.
-	Batch(turns []*Turn) int
-	// PlanBatch plans the shared work of changes that are applied together, like the dependencies of one apt transaction.
-	// It must not change the host.
-	PlanBatch(ctx context.Context, w *World, turns []*Turn) error
+	Prepare(ctx context.Context, w *World, t *Turn) error
 	// Capture saves the file contents needed to undo the planned changes. They are durable with the next journal commit.
 	Capture(ctx context.Context, w *World, store Store, turns []*Turn) error
 	// Enact applies the planned changes in order. On an error, it returns the index of the failed change, and the engine
@@ -43,8 +30,11 @@ type Reconciler interface {
 	// Undo restores a resource to its state before a step. It must also succeed if Enact never ran, ran partly, or has
 	// already been undone.
 	Undo(ctx context.Context, w *World, store Store, s *state.Step) error
+	// ReadBack is called after Undo, and after the Enact of a removal or a rollback. It adds to r each thing that the undo
+	// has left unchanged. An error means that a thing could not be read, unless it is a MismatchError.
+	ReadBack(ctx context.Context, w *World, r *Reading) error
 	// Foresee records in w the state that Undo would produce, without changing the host.
-	Foresee(w *World, s *state.Step) error
+	Foresee(ctx context.Context, w *World, s *state.Step) error
 }
 
 // A Gone is an applied glyph that has been removed from the scroll, with its record.

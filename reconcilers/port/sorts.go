@@ -12,6 +12,9 @@ const (
 	ArchiveSort  = "archive"         // identified by the resolved path of the directory that archives are unpacked into
 	PackageSort  = "package"         // identified by the package's name, plus its architecture if that is not the host's
 	UpgradeSort  = state.UpgradeSort // all packages as one resource; the journal lists each upgrade that can be rolled back
+	ComposeSort  = "compose"         // identified by the project's name
+	ProcessSort  = "process"         // identified by the name of its units, without a suffix
+	GitSort      = "git"             // identified by the path of the checkout
 	MountSort    = "mount"           // identified by the mount point
 	UnitSort     = "unit"            // identified by the systemd unit's primary name, not an alias
 	UserUnitSort = "user unit"       // identified by USER/UNIT

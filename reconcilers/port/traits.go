@@ -7,14 +7,9 @@ import (
 	"golem/scrolls"
 )
 
-// This file has the decisions of each kind that are no part of the released Kind (ADR 0220). A kind states them in one
-// value, in its traits.go. The engine, the commands and the other kinds ask here, and keep no list of kinds' names.
-//
-// reconcilers/traits_test.go fails for a kind that lacks a decision.
-
-// Traits describes one kind. Kind, Boot, Claims, Path and InTest are required.
+// Traits has a kind's decisions (ADR 0220). The engine, the commands and the other kinds ask here, and keep no list of kinds'
+// names. Boot, Claims, Path and InTest are required: reconcilers/traits_test.go fails for a kind that lacks one.
 type Traits struct {
-	Kind *Kind
 	// Boot is the kind's conduct in a file tree, and before the boot.
 	Boot BootRule
 	// Claims says whose bytes the kind's files hold.
@@ -56,48 +51,41 @@ const (
 	RunsContainers
 )
 
-// Only Declare writes these variables, before main begins.
-var (
-	declared []*Traits // by their Kind.Sort, so that the order does not depend on that of the imports
-	byName   = map[string]*Traits{}
-	noTraits = &Traits{}
-)
-
-// Declare makes a kind's traits known to every program that links the kind. Call it only as `var _ = DeclareTraits(…)`.
-// It panics if the kind has traits already.
-func DeclareTraits(t Traits) *Traits {
-	if byName[t.Kind.Name] != nil {
-		panic("declare the traits of the kind " + t.Kind.Name + ": it has some already")
-	}
-	declared, byName[t.Kind.Name] = append(declared, &t), &t
-	slices.SortStableFunc(declared, func(a, b *Traits) int { return cmp.Compare(a.Kind.Sort, b.Kind.Sort) })
-	return &t
-}
+var noTraits Traits
 
 // TraitsOf returns the traits of a kind. They are empty for a kind that only a newer golem knows. The caller must not change them.
 func TraitsOf(kind string) *Traits {
-	if t := byName[kind]; t != nil {
-		return t
+	if k := KindOf(kind); k != nil {
+		return &k.Traits
 	}
-	return noTraits
+	return &noTraits
 }
 
-// TraitsOfSort is Of for the first kind whose resources have a type.
+// TraitsOfSort is TraitsOf for the first kind of a resource type.
 func TraitsOfSort(sort string) *Traits {
-	if at := slices.IndexFunc(declared, func(t *Traits) bool { return t.Kind.Sort == sort }); at >= 0 {
-		return declared[at]
+	if kinds := TypeOf(sort).Kinds; len(kinds) > 0 {
+		return &kinds[0].Traits
 	}
-	return noTraits
+	return &noTraits
 }
 
-// KindsWith returns the names of the kinds that make some changes, in the order of those changes.
+// KindsWith returns the names of the kinds that make some changes, in the order of those changes, and then of their types' names.
 func KindsWith(changes ...PathChange) (names []string) {
+	kinds := slices.SortedStableFunc(slices.Values(Kinds()), func(a, b *Kind) int { return cmp.Compare(a.Sort, b.Sort) })
 	for _, change := range changes {
-		for _, t := range declared {
-			if t.Path.Change == change {
-				names = append(names, t.Kind.Name)
+		for _, kind := range kinds {
+			if kind.Traits.Path.Change == change {
+				names = append(names, kind.Name)
 			}
 		}
 	}
 	return names
+}
+
+// UnitOf returns the unit that runs a resource. It returns "" for a resource that is no unit of the system.
+func UnitOf(sort, resource string) string {
+	if units := TraitsOfSort(sort).Units; units != nil {
+		return units(resource, nil)[0]
+	}
+	return ""
 }

@@ -8,8 +8,8 @@ import (
 	"golem/reconcilers/system/aptget"
 )
 
-// ReadBack implements readback.Reader.
-func (Reconciler) ReadBack(ctx context.Context, w *port.World, r *readback.Reading) error {
+// ReadBack implements port.Reconciler.
+func (Reconciler) ReadBack(ctx context.Context, w *port.World, r *port.Reading) error {
 	record, err := RecordOf(r.Step)
 	if err != nil || len(record.Packages) == 0 {
 		return err
@@ -19,7 +19,7 @@ func (Reconciler) ReadBack(ctx context.Context, w *port.World, r *readback.Readi
 		return err
 	}
 	for _, p := range record.Packages {
-		from, to := readback.Sides(r, p.From, p.To)
+		from, to := port.Sides(r, p.From, p.To)
 		switch is := db.State(p.Name); {
 		case from == to || is.InstalledVersion() != from || is.Unfinished():
 		case from == "":

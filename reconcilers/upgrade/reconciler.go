@@ -46,7 +46,7 @@ type Wish struct {
 
 // Kind is an internal glyph kind that carries the options of an upgrade to the planner. No scroll can declare it.
 var Kind = port.Kind{
-	Sort: port.UpgradeSort,
+	Sort: port.UpgradeSort, IsInternal: true,
 	Kind: scrolls.Kind{Name: "(upgrade)", Version: 1, Identity: func(scrolls.Attrs) []string { return []string{resource} }},
 }
 
@@ -80,18 +80,7 @@ type Reconciler struct {
 	openStore func(*port.World) checkpoint.Store
 }
 
-// WithStore implements checkpoint.StoreUser.
-func (Reconciler) WithStore(open func(*port.World) checkpoint.Store) port.Reconciler {
-	return Reconciler{open}
-}
-
-// Sort implements port.Reconciler.
-func (Reconciler) Sort() string { return port.UpgradeSort }
-
-// Kinds implements port.Reconciler.
-func (Reconciler) Kinds() []*port.Kind { return nil }
-
-// Refresh implements port.Refresher. It waits for a running apt, and updates the package lists.
+// Refresh is a part of the port.ResourceType. It waits for a running apt, and updates the package lists.
 func (Reconciler) Refresh(ctx context.Context, w *port.World, declared, _ []*scrolls.Glyph) error {
 	at := slices.IndexFunc(declared, func(g *scrolls.Glyph) bool { return g.Kind == Kind.Name })
 	if at < 0 {
@@ -153,11 +142,6 @@ type work struct {
 
 const workName = "the upgrade's work"
 
-// WhyNoTree implements port.TreeRefuser.
-func (Reconciler) WhyNoTree() string {
-	return "An upgrade needs a host that runs, and this is a file tree."
-}
-
 // Locate implements port.Reconciler. It plans the whole upgrade or rollback.
 func (r Reconciler) Locate(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, _ []port.Gone) (map[*scrolls.Glyph]port.Spot, []port.Mistake, error) {
 	if len(glyphs) == 0 {
@@ -208,16 +192,7 @@ func (Reconciler) Turn(_ context.Context, w *port.World, r port.Request) (*port.
 }
 
 // Prepare implements port.Reconciler.
-func (Reconciler) Prepare(*port.World, *port.Turn) error { return nil }
-
-// Sweep implements port.Reconciler. It has nothing to do, because work.keep expires old upgrades.
-func (Reconciler) Sweep(context.Context, *port.World) ([]*port.Turn, error) { return nil, nil }
-
-// Batch implements port.Reconciler.
-func (Reconciler) Batch([]*port.Turn) int { return 1 }
-
-// PlanBatch implements port.Reconciler.
-func (Reconciler) PlanBatch(context.Context, *port.World, []*port.Turn) error { return nil }
+func (Reconciler) Prepare(context.Context, *port.World, *port.Turn) error { return nil }
 
 // Capture implements port.Reconciler. It runs the downloads and checks before the first change. The old files are saved
 // later, in the step's log.
@@ -271,7 +246,7 @@ func (Reconciler) Enact(ctx context.Context, w *port.World, store port.Store, tu
 
 // Foresee implements port.Reconciler. It only records that an interrupted upgrade awaits recovery. It cannot predict the
 // result, because apt refuses to simulate while packages are half installed.
-func (Reconciler) Foresee(w *port.World, _ *state.Step) error {
+func (Reconciler) Foresee(ctx context.Context, w *port.World, _ *state.Step) error {
 	*awaitsRecovery(w) = true
 	return nil
 }
@@ -280,5 +255,5 @@ func awaitsRecovery(w *port.World) *bool {
 	return port.Remember(w, "an upgrade awaits recovery", func() *bool { return new(bool) })
 }
 
-// Stays describes the changes that the undo of s left in place. It implements port.Stayer.
+// Stays describes the changes that the undo of s left in place.
 func (Reconciler) Stays(s *state.Step, _ bool) string { return s.Stays }

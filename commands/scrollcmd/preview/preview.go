@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -58,7 +57,7 @@ func (d *Dir) Add(hostName string, p *scrolls.Preview) error {
 		fmt.Fprintf(&list, "# %s\n", plan.Printable(note))
 	}
 	for _, g := range p.Glyphs {
-		kind := reconcilers.KindOf(g.Kind)
+		kind := port.KindOf(g.Kind)
 		if g.Attrs["sensitive"] == true {
 			hide(g, slices.Concat(kind.Hidden, []string{"sha256"}))
 		}

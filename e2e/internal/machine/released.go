@@ -49,6 +49,14 @@ func ReleasedGolem(t testing.TB, commit string) string {
 	return golem
 }
 
+// ModulesOf names the folder of the modules in a commit, for git. Releases up to 1.6.0 have it in another place.
+func ModulesOf(commit string) string {
+	if today := commit + ":commands/modules"; OfHistory("cat-file", "-e", today).Run() == nil {
+		return today
+	}
+	return commit + ":commands/internal/modules"
+}
+
 // OfHistory is git on this repository, whoever it belongs to.
 func OfHistory(args ...string) *exec.Cmd {
 	cmd := exec.Command("git", append([]string{"-c", "safe.directory=*"}, args...)...)

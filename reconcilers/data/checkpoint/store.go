@@ -46,11 +46,6 @@ func NewStore(w *port.World, services Services, databases Databases) Store {
 	return Store{Host: w.Host, Services: services, Databases: databases, world: w}
 }
 
-// A StoreUser is a reconciler that surveys data while it plans. It cannot import the kinds that a full Store needs.
-type StoreUser interface {
-	WithStore(open func(*port.World) Store) port.Reconciler
-}
-
 // IsID reports whether a text has the form of a checkpoint's id, like "c7".
 func IsID(text string) bool { return numberOf(text) > 0 }
 

@@ -78,7 +78,7 @@ type Disk struct {
 	Size, Free, Used int64
 }
 
-// A Store lists and deletes a host's checkpoints. reconcilers.CheckpointsOn returns one.
+// A Store lists and deletes a host's checkpoints. checkpoint.StoreOn returns one.
 type Store interface {
 	// List returns the whole checkpoints, oldest first.
 	List() ([]*Checkpoint, error)

@@ -210,3 +210,12 @@ func CommandLine(argv ...string) string {
 	}
 	return strings.Join(words, " ")
 }
+
+// WaitingSnapshot describes the snapshot whose data waits for its restore on a host, or returns "".
+func WaitingSnapshot(h *host.Host) string {
+	names := Names(h)
+	if len(names) == 0 {
+		return ""
+	}
+	return Snapshot(h, names[0])
+}

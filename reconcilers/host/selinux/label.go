@@ -225,7 +225,7 @@ func Note(h *host.Host, err error) {
 	if !ok {
 		return
 	}
-	state := h.Run
+	state := &h.Run
 	if earlier, ok := errors.AsType[*LabelError](state.Unlabelled); ok {
 		failed = &LabelError{Paths: lists.Union(earlier.Paths, failed.Paths), Err: earlier.Err}
 	}

@@ -20,11 +20,11 @@ import (
 
 func TestConformance(t *testing.T) {
 	laws.Run(t, laws.Subject{
-		Reconciler: Reconciler,
-		Samples:    map[string]func(t *rapid.T) scrolls.Attrs{"access": sampleAccess},
-		Host:       drawLists,
-		Lost:       []string{"/d"},
-		Drift:      changeGrant,
+		Type:    Type(),
+		Samples: map[string]func(t *rapid.T) scrolls.Attrs{"access": sampleAccess},
+		Host:    drawLists,
+		Lost:    []string{"/d"},
+		Drift:   changeGrant,
 	})
 }
 

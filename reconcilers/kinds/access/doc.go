@@ -23,5 +23,5 @@
 //
 // # Tests
 //
-// internal/enginetest/law_test.go combines random grants, modes and files on one path. e2e/files/access_test.go uses a real host.
+// enginetest/law_test.go combines random grants, modes and files on one path. e2e/files/access_test.go uses a real host.
 package access

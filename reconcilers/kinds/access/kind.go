@@ -58,6 +58,7 @@ var Kind = port.Kind{
 			return c
 		},
 	},
+	Traits: traits,
 }
 
 // arguments are the arguments of an access glyph.

@@ -8,7 +8,7 @@ import (
 	"golem/scrolls"
 )
 
-// Adopt implements port.Adopter. It omits the version, so that upgrades outside golem do not count as drift.
+// Adopt is a part of the port.ResourceType. It omits the version, so that upgrades outside golem do not count as drift.
 func (Reconciler) Adopt(ctx context.Context, w *port.World, _, name string) (scrolls.Attrs, error) {
 	if err := port.RefuseTree(w); err != nil {
 		return nil, err

@@ -76,7 +76,7 @@ func (Reconciler) Batch(turns []*port.Turn) int {
 	return len(turns)
 }
 
-// PlanBatch implements port.Reconciler.
+// PlanBatch is a part of the port.ResourceType.
 func (Reconciler) PlanBatch(ctx context.Context, w *port.World, turns []*port.Turn) error {
 	v, err := look(ctx, w)
 	if err != nil {

@@ -18,13 +18,13 @@ import (
 
 func TestConformance(t *testing.T) {
 	laws.Run(t, laws.Subject{
-		ToolState:  []string{"/var/lib/dpkg", "/var/lib/apt"},
-		Reconciler: apt.Reconciler{},
-		Samples:    map[string]func(t *rapid.T) scrolls.Attrs{"apt": samplePackage},
-		Host:       bootApt,
-		InMemory:   true,
-		Lost:       []string{"/etc/it"},
-		Lose:       []string{"apt-get", "-y", "purge", "it"},
+		ToolState: []string{"/var/lib/dpkg", "/var/lib/apt"},
+		Type:      apt.Type(),
+		Samples:   map[string]func(t *rapid.T) scrolls.Attrs{"apt": samplePackage},
+		Host:      bootApt,
+		InMemory:  true,
+		Lost:      []string{"/etc/it"},
+		Lose:      []string{"apt-get", "-y", "purge", "it"},
 		Drift: func(b *laws.Bench) string {
 			switch b.OneOf("remove", "mark", "hold", "unhold") {
 			case "remove":

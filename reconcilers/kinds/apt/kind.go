@@ -97,6 +97,7 @@ var Kind = port.Kind{
 		Check:         check,
 		Canonical:     canonical,
 	},
+	Traits: traits,
 }
 
 var (

@@ -23,11 +23,6 @@ type locator struct {
 	problems []port.Mistake
 }
 
-// WhyNoTree implements port.TreeRefuser.
-func (Reconciler) WhyNoTree() string {
-	return "A package is installed on a running system; this is a file tree (--root)."
-}
-
 // Locate implements port.Reconciler. It resolves each glyph to the package that has or provides its name.
 func (r Reconciler) Locate(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, gone []port.Gone) (map[*scrolls.Glyph]port.Spot, []port.Mistake, error) {
 	if len(glyphs)+len(gone) == 0 {
@@ -36,7 +31,7 @@ func (r Reconciler) Locate(ctx context.Context, w *port.World, glyphs []*scrolls
 	l := &locator{spots: map[*scrolls.Glyph]port.Spot{}}
 	if !w.Host.Booted && len(glyphs) > 0 {
 		for _, g := range glyphs {
-			l.addProblem(g, "name", "Needs a live Debian host", r.WhyNoTree())
+			l.addProblem(g, "name", "Needs a live Debian host", whyNoTree)
 		}
 		return nil, l.problems, nil
 	}

@@ -9,7 +9,6 @@ import (
 	"golem/reconcilers/host/replace"
 	"golem/reconcilers/kinds/apt/scripts"
 	"golem/reconcilers/port"
-	"golem/reconcilers/undo/changeset"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -40,15 +39,12 @@ func (Reconciler) FilesBefore(w *port.World) iter.Seq2[string, []replace.PathNod
 	return FilesBefore(w)
 }
 
-// MakerOf implements port.AccountMaker.
+// MakerOf implements port.PackageManager.
 func (Reconciler) MakerOf(w *port.World, account string) (string, error) {
 	return scripts.MakerOf(w, account)
 }
 
-// ChangeSets returns the file changes made by the scripts of each package that golem installed. It is a changeset.Lister.
-func ChangeSets(w *port.World) ([]changeset.Other, error) { return scripts.ChangeSets(w) }
-
-// ListChanges implements port.ChangeLister. It includes the dependencies that came with the package.
+// ListChanges is a part of the port.ResourceType. It includes the dependencies that came with the package.
 func (Reconciler) ListChanges(rec *state.Record, ledger map[string]*state.Entry) []string {
 	lines := scripts.Summary(ledger, rec.Resource)
 	for _, resource := range byProductsIn(ledger) {

@@ -17,7 +17,7 @@ import (
 
 // This file plans and applies the changes of version that may migrate data. migration_undo.go undoes them (ADR 0178).
 
-// DataOf implements port.Checkpointer. The first installation of a package has no data yet, and may create its database.
+// DataOf is a part of the port.ResourceType. The first installation of a package has no data yet, and may create its database.
 func (Reconciler) DataOf(_ context.Context, w *port.World, out *port.Turn) (port.DataSet, bool, error) {
 	t, g := out.Work.(*turn), out.Set[0]
 	p := t.db.Packages[t.Resource]

@@ -174,3 +174,14 @@ func (u *update) installAgain(services []string) (err error) {
 	_, err = migration.Restart(u.ctx, u.w, services)
 	return errors.Join(markErr, err)
 }
+
+// guardUndo is Undoing.Guard.
+func guardUndo(ctx context.Context, w *port.World, _ port.Store, steps []*state.Step) port.UndoGuard {
+	staying, redo := GuardUndo(ctx, w, steps)
+	return port.UndoGuard{Staying: staying, Finish: func(map[*state.Step]error) map[*state.Step]error {
+		all := map[*state.Step]error{}
+		maps.Copy(all, staying)
+		maps.Copy(all, redo())
+		return all
+	}}
+}

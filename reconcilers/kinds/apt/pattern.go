@@ -50,7 +50,7 @@ func matches(db *dpkg.Database, pattern, resource string) bool {
 	return ok
 }
 
-// Expand implements port.Expander. A pattern matches installed packages, and also those that the scroll has already
+// Expand is a part of the port.ResourceType. A pattern matches installed packages, and also those that the scroll has already
 // removed, which would otherwise be reinstalled. With purge = true, it also matches removed packages that left configuration.
 func (Reconciler) Expand(ctx context.Context, w *port.World, g *scrolls.Glyph, applied []*scrolls.Glyph) ([]scrolls.Attrs, bool, error) {
 	if !isPattern(g.Attrs) || !w.Host.Booted || rpm.Manages(w.Host) { // Locate refuses such a host

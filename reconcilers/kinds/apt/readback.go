@@ -8,13 +8,13 @@ import (
 	"golem/state"
 )
 
-// ReadBack implements readback.Reader. It reads the step's own package: Enact and Undo compare the dependencies themselves.
-func (Reconciler) ReadBack(ctx context.Context, w *port.World, r *readback.Reading) error {
+// ReadBack implements port.Reconciler. It reads the step's own package: Enact and Undo compare the dependencies themselves.
+func (Reconciler) ReadBack(ctx context.Context, w *port.World, r *port.Reading) error {
 	inv, exp, err := decode(r.Step)
 	if err != nil {
 		return err
 	}
-	from, to := readback.Sides(r, inv.Now, exp.Want)
+	from, to := port.Sides(r, inv.Now, exp.Want)
 	if !from.HasFiles() && !to.HasFiles() { // a purge may be cancelled, to keep data
 		return nil
 	}

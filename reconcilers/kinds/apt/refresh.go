@@ -13,7 +13,7 @@ import (
 	"golem/scrolls"
 )
 
-// Refresh implements port.Refresher. It waits for a running dpkg, and updates apt's lists if they lack a declared
+// Refresh is a part of the port.ResourceType. It waits for a running dpkg, and updates apt's lists if they lack a declared
 // package or version.
 func (Reconciler) Refresh(ctx context.Context, w *port.World, declared, applied []*scrolls.Glyph) error {
 	isOther := func(g *scrolls.Glyph) bool { return g.Kind != KindName }

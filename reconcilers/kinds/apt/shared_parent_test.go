@@ -76,9 +76,9 @@ func (c suiteCase) live(t *testing.T) (purged, said string) {
 		if !isPackage {
 			continue
 		}
-		_, isKnown := after["package laws-"+name]
+		_, isKnown := after["package suite-"+name]
 		if promised := strings.Contains(change.Reason, "removes its configuration too"); promised == isKnown {
-			t.Errorf("%s is %q after this plan: %s", name, after["package laws-"+name], said)
+			t.Errorf("%s is %q after this plan: %s", name, after["package suite-"+name], said)
 		}
 		if !isKnown {
 			purged += name

@@ -41,7 +41,7 @@ func stateView(resource string, s dpkg.State) map[string]any {
 	return v
 }
 
-// TellFound implements port.Teller.
+// TellFound is a part of the port.ResourceType.
 func (Reconciler) TellFound(found json.RawMessage) string {
 	var s dpkg.State
 	if json.Unmarshal(found, &s) != nil {

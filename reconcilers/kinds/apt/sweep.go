@@ -35,7 +35,7 @@ type sweeper struct {
 	used map[string]string
 }
 
-// Sweep implements port.Reconciler. It removes unneeded dependencies that golem installed, and restores packages that
+// Sweep is a part of the port.ResourceType. It removes unneeded dependencies that golem installed, and restores packages that
 // were removed for a conflict that no longer exists.
 func (Reconciler) Sweep(ctx context.Context, w *port.World) ([]*port.Turn, error) {
 	entries := maps.Collect(byProducts(w))
@@ -342,7 +342,7 @@ const byProductsTitle = "Dependencies installed or removed"
 type whyLeft string
 
 // TellByProduct returns the plan entry for a package that the end-of-run cleanup removes, restores or keeps, or nil.
-// It implements port.ByProductTeller.
+// It is a part of the port.ResourceType.
 func (Reconciler) TellByProduct(told *port.Turn) *port.ByProduct {
 	if why, ok := told.Work.(whyLeft); ok {
 		return &port.ByProduct{Title: byProductsTitle, Name: string(KeyOf(told.Resource)), Op: state.Noop, Why: string(why)}
@@ -378,9 +378,9 @@ func (Reconciler) TellByProduct(told *port.Turn) *port.ByProduct {
 	return b
 }
 
-// There reports whether the package of a journal entry is still installed. It implements port.Lasting.
-func (Reconciler) There(w *port.World, made *state.Entry) (bool, error) {
-	db, err := aptget.ReadDpkg(context.Background(), w.Host)
+// There reports whether the package of a journal entry is still installed.
+func (Reconciler) There(ctx context.Context, w *port.World, made *state.Entry) (bool, error) {
+	db, err := aptget.ReadDpkg(ctx, w.Host)
 	if err != nil {
 		return false, err
 	}

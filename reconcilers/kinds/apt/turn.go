@@ -18,12 +18,6 @@ import (
 // Reconciler implements port.Reconciler for packages.
 type Reconciler struct{}
 
-// Sort implements port.Reconciler.
-func (Reconciler) Sort() string { return port.PackageSort }
-
-// Kinds implements port.Reconciler.
-func (Reconciler) Kinds() []*port.Kind { return []*port.Kind{&Kind} }
-
 // A turn is the planned change of one package, from its current state (t.now) to its desired state (t.want).
 // Reconciler.Turn creates it for glyphs, and Sweep for the end-of-run cleanup. PlanBatch adds the apt transaction.
 type turn struct {
@@ -124,7 +118,7 @@ func (v view) turn(r port.Request, now dpkg.State, deferred *port.Deferral) (*po
 
 // Prepare implements port.Reconciler. It plans a package again if an earlier change in the same plan affects that package,
 // or the versions that apt would choose.
-func (Reconciler) Prepare(w *port.World, out *port.Turn) error {
+func (Reconciler) Prepare(ctx context.Context, w *port.World, out *port.Turn) error {
 	if out.ByProduct() || w.Applying {
 		return nil
 	}

@@ -23,7 +23,7 @@ import (
 )
 
 // Foresee makes the plan assume the package states that undoing the interrupted change s will restore.
-func (Reconciler) Foresee(w *port.World, s *state.Step) error {
+func (Reconciler) Foresee(ctx context.Context, w *port.World, s *state.Step) error {
 	inv, _, err := decode(s)
 	if err != nil {
 		return err
@@ -99,7 +99,7 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 	return r.startLeft(slices.Concat(exp.Effects, inv.Whole))
 }
 
-// Stays describes the changes that the undo of s left in place. It implements port.Stayer.
+// Stays describes the changes that the undo of s left in place.
 func (Reconciler) Stays(s *state.Step, _ bool) string { return s.Stays }
 
 // A restorer returns packages to their state before an apt transaction, even if that failed or was killed.

@@ -18,8 +18,8 @@ import (
 
 func TestConformance(t *testing.T) {
 	laws.Run(t, laws.Subject{
-		Reconciler: archive.Reconciler{},
-		Samples:    map[string]func(t *rapid.T) scrolls.Attrs{"archive": sampleArchive},
+		Type:    archive.Type(),
+		Samples: map[string]func(t *rapid.T) scrolls.Attrs{"archive": sampleArchive},
 		Host: func(b *laws.Bench) func() string {
 			for _, data := range suiteArchives {
 				_, err := b.Store.Put(data)
@@ -27,7 +27,7 @@ func TestConformance(t *testing.T) {
 			}
 			return laws.Files(b)
 		},
-		Sweepers: []port.Reconciler{file.Reconciler{}},
+		Sweepers: []*port.ResourceType{file.Type()},
 		Lost:     []string{"/d", "/new"},
 		Drift: func(b *laws.Bench) string {
 			dir := b.Root + port.Str(b.Glyph.Attrs, "path")

@@ -316,7 +316,7 @@ func (f *undoSources) supply(s *replace.Replacement) error {
 }
 
 // Foresee lets the plan see the paths as they will be once the given journaled change is undone.
-func (Reconciler) Foresee(w *port.World, s *state.Step) error {
+func (Reconciler) Foresee(ctx context.Context, w *port.World, s *state.Step) error {
 	before, after, err := readStep(s)
 	if err != nil {
 		return err

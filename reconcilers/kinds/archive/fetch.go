@@ -161,3 +161,8 @@ func (p Archive) verify(ctx context.Context, sum string) error {
 	}
 	return nil
 }
+
+// download is Refresh, which only fetches the archives to scratch files.
+func download(ctx context.Context, w *port.World, declared []*scrolls.Glyph) error {
+	return Reconciler{}.Refresh(ctx, w, declared, nil)
+}

@@ -71,6 +71,7 @@ var Kind = port.Kind{
 		Check:     check,
 		Canonical: canonical,
 	},
+	Traits: traits,
 }
 
 // arguments holds an archive glyph's arguments, except owner and group, which package place reads.

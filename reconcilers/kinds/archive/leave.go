@@ -1,21 +1,16 @@
 package archive
 
 import (
+	"context"
 	"path"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
 
-// Kinds implements port.Reconciler.
-func (Reconciler) Kinds() []*port.Kind { return []*port.Kind{&Kind} }
-
-// Shares implements port.Sharer: several archives can be unpacked into one directory.
-func (Reconciler) Shares() {}
-
-// PrepareLeft implements port.Leaver. With on_undeclare = "leave", it also stops tracking the directories that golem
+// PrepareLeft is a part of the port.ResourceType. With on_undeclare = "leave", it also stops tracking the directories that golem
 // created for the archive, so that no cleanup removes them.
-func (Reconciler) PrepareLeft(w *port.World, t *port.Turn) error {
+func (Reconciler) PrepareLeft(ctx context.Context, w *port.World, t *port.Turn) error {
 	for _, layer := range t.Record.Layers {
 		if t.Drop[layer.Key] == nil {
 			continue

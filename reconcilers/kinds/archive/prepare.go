@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -18,7 +19,7 @@ import (
 )
 
 // Prepare implements port.Reconciler. It finds the directories to create and to remove, and checks for obstacles.
-func (Reconciler) Prepare(w *port.World, t *port.Turn) error {
+func (Reconciler) Prepare(ctx context.Context, w *port.World, t *port.Turn) error {
 	k, ok := t.Work.(*turn)
 	if !ok {
 		return nil

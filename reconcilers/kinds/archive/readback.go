@@ -4,11 +4,10 @@ import (
 	"context"
 
 	"golem/reconcilers/port"
-	"golem/reconcilers/port/readback"
 )
 
-// ReadBack implements readback.Reader.
-func (Reconciler) ReadBack(_ context.Context, _ *port.World, r *readback.Reading) error {
+// ReadBack implements port.Reconciler.
+func (Reconciler) ReadBack(_ context.Context, _ *port.World, r *port.Reading) error {
 	if r.Turn != nil { // decoding the step would cost more than reading its paths
 		if t, ok := r.Turn.Work.(*turn); ok {
 			t.readBack(r)
@@ -26,7 +25,7 @@ func (Reconciler) ReadBack(_ context.Context, _ *port.World, r *readback.Reading
 }
 
 // readBack reads the paths that t has changed. One that changes its type has two replacements, of which the first counts.
-func (t *turn) readBack(r *readback.Reading) {
+func (t *turn) readBack(r *port.Reading) {
 	isCleared := map[string]bool{}
 	for i, s := range t.replacements {
 		switch {

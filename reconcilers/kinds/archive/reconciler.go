@@ -21,9 +21,6 @@ import (
 // creates for them are tracked and cleaned up like the parent directories of any other path.
 type Reconciler struct{}
 
-// Sort implements port.Reconciler.
-func (Reconciler) Sort() string { return port.ArchiveSort }
-
 // InForce reports whether an applied archive is still declared, and unchanged, after the run.
 func InForce(w *port.World, l *state.Layer) bool {
 	g := w.InForce(l.Key)
@@ -109,15 +106,6 @@ func checkOutsideSource(w *port.World, g *scrolls.Glyph, dest string) error {
 	}
 	return nil
 }
-
-// Batch implements port.Reconciler: destination directories are changed one at a time.
-func (Reconciler) Batch([]*port.Turn) int { return 1 }
-
-// PlanBatch does nothing, because planning several archives together would save no work.
-func (Reconciler) PlanBatch(context.Context, *port.World, []*port.Turn) error { return nil }
-
-// Sweep plans no cleanup at the end of a run. The reconciler in package paths removes an archive's leftover directories.
-func (Reconciler) Sweep(context.Context, *port.World) ([]*port.Turn, error) { return nil, nil }
 
 // TellFound describes the destination's state before golem. The text is fixed, because that state is saved file by file.
 func (Reconciler) TellFound(json.RawMessage) string {

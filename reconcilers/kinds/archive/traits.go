@@ -11,13 +11,12 @@ import (
 	"golem/state"
 )
 
-var _ = port.DeclareTraits(port.Traits{
-	Kind:   &Kind,
+var traits = port.Traits{
 	Boot:   port.BootRule{Tree: port.Works, NotBooted: port.Works},
 	Claims: port.Claims{Files: unpackedPaths},
 	Path:   port.PathTraits{Change: port.WritesTree, Changed: changedPaths},
 	InTest: port.AppliesInTest,
-})
+}
 
 // unpackedPaths claims the files, links and directories that an archive has unpacked.
 func unpackedPaths(_ context.Context, _ *host.Host, r *state.Record, l state.Layer) (claims.Set, error) {

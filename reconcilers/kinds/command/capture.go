@@ -187,7 +187,7 @@ func captureRun(ctx context.Context, w *port.World, store port.Store, t *port.Tu
 	c.To.out, c.To.turn = out, t
 	t.Touches = append(t.Touches, changeset.Names(set)...)
 	if t.Planned != nil { // the final report is built from the plan's entries, so add the systemctl calls there
-		stopped, askErr := markRefusals(w, stopEffects(g.Key, step.Stopped))
+		stopped, askErr := markRefusals(ctx, w, stopEffects(g.Key, step.Stopped))
 		t.Planned.Units, err = slices.Concat(stopped, askedEffects(g, out.Actions)), cmp.Or(err, askErr)
 	}
 	return step, err

@@ -9,7 +9,7 @@ import (
 	"golem/scrolls"
 )
 
-// DataOf implements port.Checkpointer. The engine takes the checkpoint before it journals the step, so that a failed copy
+// DataOf is a part of the port.ResourceType. The engine takes the checkpoint before it journals the step, so that a failed copy
 // does not count as a run.
 func (reconciler) DataOf(_ context.Context, _ *port.World, t *port.Turn) (port.DataSet, bool, error) {
 	work, hasWork := t.Work.(*single.Work[State])

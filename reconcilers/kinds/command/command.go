@@ -94,10 +94,6 @@ type commands struct{ single.NoPreload }
 
 func (commands) Name(g *scrolls.Glyph) string { return argumentsOf(g.Attrs).name }
 
-func (commands) WhyNoTree() string {
-	return "A command runs on a host that is up, and this is a file tree."
-}
-
 // Look returns an empty state. A command's state depends on its glyph, so LookFor reads it.
 func (commands) Look(context.Context, *port.World, string) (State, error) {
 	return State{}, nil

@@ -16,7 +16,7 @@ import (
 
 func TestConformance(t *testing.T) {
 	laws.Run(t, laws.Subject{
-		Reconciler: Reconciler,
+		Type:       Type(),
 		Samples:    map[string]func(t *rapid.T) scrolls.Attrs{"command": sampleCommand},
 		Host:       drawMade,
 		Lost:       []string{"/made"},

@@ -32,5 +32,5 @@
 //
 // # Tests
 //
-// internal/enginetest/law_test.go applies, undoes and interrupts random commands. e2e/capture/command_test.go tests them through the binary.
+// enginetest/law_test.go applies, undoes and interrupts random commands. e2e/capture/command_test.go tests them through the binary.
 package command

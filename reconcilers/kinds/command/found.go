@@ -176,7 +176,7 @@ func usesOriginal(g *scrolls.Glyph) bool {
 	return len(args.found) > 0 && slices.ContainsFunc(args.undo, hasPlaceholder)
 }
 
-// ShowFound implements port.FoundRedactor. It returns the stored output of `found`, or "secret" if the command has a secret.
+// ShowFound is a part of the port.ResourceType. It returns the stored output of `found`, or "secret" if the command has a secret.
 func (r reconciler) ShowFound(rec *state.Record) json.RawMessage {
 	original := recall(rec).original
 	switch {
@@ -188,7 +188,7 @@ func (r reconciler) ShowFound(rec *state.Record) json.RawMessage {
 	return host.Encode(original)
 }
 
-// TellFound implements port.Teller. It formats the stored output of `found` for display.
+// TellFound is a part of the port.ResourceType. It formats the stored output of `found` for display.
 func (reconciler) TellFound(found json.RawMessage) string {
 	var said host.Bytes
 	if string(found) == "null" || json.Unmarshal(found, &said) != nil {

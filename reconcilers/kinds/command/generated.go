@@ -32,7 +32,7 @@ func (r generatedReconciler) Sweep(_ context.Context, w *port.World) (turns []*p
 	return turns, nil
 }
 
-// TellByProduct implements port.ByProductTeller. It returns the plan's entry for regenerating a file.
+// TellByProduct is a part of the port.ResourceType. It returns the plan's entry for regenerating a file.
 func (generatedReconciler) TellByProduct(t *port.Turn) *port.ByProduct {
 	return &port.ByProduct{Title: "Generated files", Name: t.Resource, Op: state.Replace, Why: "its tool runs last, when all other files are back"}
 }
@@ -41,9 +41,6 @@ func (generatedReconciler) TellByProduct(t *port.Turn) *port.ByProduct {
 type generators struct {
 	single.ByProduct[generatedFile]
 }
-
-// Rank implements single.Ranker. It orders regeneration late in the final cleanup, after the tools' input files are restored.
-func (generators) Rank() int { return port.RankAboveHome + 1 }
 
 // Enact runs the tool that regenerates the file. It needs no undo, because reverting the change that outdated the file
 // runs the tool again.

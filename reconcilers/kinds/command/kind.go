@@ -131,6 +131,7 @@ var Kind = port.Kind{
 		}
 		return nil
 	},
+	Traits: traits,
 }
 
 // argvAttr declares an attribute that holds a shell line, or a program and its arguments.

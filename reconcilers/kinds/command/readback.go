@@ -7,15 +7,14 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
-	"golem/reconcilers/port/readback"
 	"golem/reconcilers/undo/changeset"
 	"golem/scrolls"
 	"golem/state"
 )
 
-// ReadBack implements readback.Reader. It reads the files of a captured command, and the path in `creates` of any other.
+// ReadBack implements port.Reconciler. It reads the files of a captured command, and the path in `creates` of any other.
 // It does not run `unless` or `onlyif`, which may have side effects.
-func (r reconciler) ReadBack(_ context.Context, w *port.World, reading *readback.Reading) error {
+func (r reconciler) ReadBack(_ context.Context, w *port.World, reading *port.Reading) error {
 	m, acts, err := r.ChangeOf(reading)
 	if err != nil || !acts {
 		return err
@@ -37,7 +36,7 @@ func (r reconciler) ReadBack(_ context.Context, w *port.World, reading *readback
 }
 
 // readBackUndone reads back a step that was undone without a plan.
-func readBackUndone(w *port.World, r *readback.Reading, m change) error {
+func readBackUndone(w *port.World, r *port.Reading, m change) error {
 	held := m.To.Held
 	if m.To.Baseline != nil {
 		held = lastRun(r.Step)

@@ -20,7 +20,7 @@ import (
 // Settle completes a command's plan once the changes before it are planned. It plans the undo of the files that the command's
 // earlier runs changed. If `creates`, `unless` or `onlyif` skips the command, it adds to the plan's text that the apply
 // will check again, because the preceding changes may alter the result.
-func (commands) Settle(w *port.World, v view, to target, planned *target) (target, error) {
+func (commands) Settle(ctx context.Context, w *port.World, v view, to target, planned *target) (target, error) {
 	declared := len(v.Set) > 0
 	isSkippedByGuard := declared && to.Effect == port.EffectRecord && v.Now.Rest != ""
 	if isSkippedByGuard && w.AfterChanges {
@@ -63,15 +63,15 @@ func (commands) Settle(w *port.World, v view, to target, planned *target) (targe
 	}
 	switch {
 	case removes:
-		return settleRemoval(w, v, to, planned, held, rules)
+		return settleRemoval(ctx, w, v, to, planned, held, rules)
 	case !captures(v.Glyph):
 		return to, nil
 	}
-	return settleVersion(w, v, to, held, rules)
+	return settleVersion(ctx, w, v, to, held, rules)
 }
 
 // settleRemoval plans the undo of all of a command's recorded changes. It returns the target with a description and warnings.
-func settleRemoval(w *port.World, v view, to target, planned *target, held *Held, rules changeset.Rules) (_ target, err error) {
+func settleRemoval(ctx context.Context, w *port.World, v view, to target, planned *target, held *Held, rules changeset.Rules) (_ target, err error) {
 	s := &to.To
 	if err := s.planRemoval(w, v.Resource, planned, held, rules); err != nil {
 		return to, err
@@ -87,7 +87,7 @@ func settleRemoval(w *port.World, v view, to target, planned *target, held *Held
 			to.Irreversible = append(slices.Clip(to.Irreversible), unit+" stays stopped; start it yourself if you need it")
 		}
 	}
-	if err := s.planUnits(w, wanted); err != nil {
+	if err := s.planUnits(ctx, w, wanted); err != nil {
 		return to, err
 	}
 	does := port.JoinReasons(packagesText(held, s.packages), filesText(s.back, held))
@@ -112,7 +112,7 @@ func settleRemoval(w *port.World, v view, to target, planned *target, held *Held
 		to.VerboseReason = s.back.MayRemain()
 	}
 	to.Reason = port.JoinReasons(to.Reason, s.back.PackageNotes())
-	inKernel, err := staysInKernel(context.Background(), w.Host, held.Kernel)
+	inKernel, err := staysInKernel(ctx, w.Host, held.Kernel)
 	if err != nil {
 		return to, err
 	}
@@ -183,8 +183,7 @@ func (s *State) planRemoval(w *port.World, resource string, planned *target, hel
 
 // planUnits plans an undo's systemctl calls. It stores the units to stop in s.stops, and those of the given calls that are
 // still needed in s.actions.
-func (s *State) planUnits(w *port.World, actions []capture.UnitAction) (err error) {
-	ctx := context.Background()
+func (s *State) planUnits(ctx context.Context, w *port.World, actions []capture.UnitAction) (err error) {
 	if s.stops, err = s.back.Running(ctx, w); err == nil {
 		s.actions, err = planActions(ctx, w, actions, s.stops)
 	}
@@ -195,7 +194,7 @@ func (s *State) planUnits(w *port.World, actions []capture.UnitAction) (err erro
 func (s *State) allStops() []string { return slices.Concat(s.stops, unitsWith(s.actions, "stop")) }
 
 // settleVersion plans how a captured command treats the files of its previous run: it replaces, keeps or restores them.
-func settleVersion(w *port.World, v view, to target, held *Held, rules changeset.Rules) (_ target, err error) {
+func settleVersion(ctx context.Context, w *port.World, v view, to target, held *Held, rules changeset.Rules) (_ target, err error) {
 	s := &to.To
 	if s.way == replacing {
 		s.found, err = changeset.Plan(w, held.paths(), rules)
@@ -226,28 +225,28 @@ func settleVersion(w *port.World, v view, to target, held *Held, rules changeset
 		s.reboot = cmp.Or(s.reboot, rebootAdvice(w, step.Packages))
 	}
 	to.Reason = port.JoinReasons(to.Reason, s.back.PackageNotes())
-	err = s.planUnits(w, reverseActions(since))
+	err = s.planUnits(ctx, w, reverseActions(since))
 	if len(s.allStops()) > 0 {
 		to.VerboseReason = s.back.MayRemain()
 	}
-	inKernel, kernelErr := staysInKernel(context.Background(), w.Host, originals)
+	inKernel, kernelErr := staysInKernel(ctx, w.Host, originals)
 	to.KeptData, to.Irreversible = s.back.KeptData(), slices.Concat(s.back.Remains(), inKernel)
 	return to, cmp.Or(err, kernelErr)
 }
 
 // Prepare completes a planned change with the units to stop and start, and the files to back up.
-func (r reconciler) Prepare(w *port.World, t *port.Turn) error {
+func (r reconciler) Prepare(ctx context.Context, w *port.World, t *port.Turn) error {
 	if t.ByProduct() {
 		return nil // a run caused by `triggered_by` is already fully planned
 	}
-	err := r.Reconciler.Prepare(w, t)
+	err := r.Reconciler.Prepare(ctx, w, t)
 	work, ok := t.Work.(*single.Work[State])
 	if err != nil || !t.Acts || !ok {
 		return err
 	}
 	journalCopyAsRepair(t)
 	s := work.Change.To
-	t.Units, err = markRefusals(w, slices.Concat(stopEffects(work.Change.Glyph.Key, s.stops), undoEffects(work.Change.Glyph.Key, s.actions)))
+	t.Units, err = markRefusals(ctx, w, slices.Concat(stopEffects(work.Change.Glyph.Key, s.stops), undoEffects(work.Change.Glyph.Key, s.actions)))
 	if err != nil {
 		return err
 	}

@@ -5,14 +5,13 @@ import (
 	"golem/scrolls"
 )
 
-var _ = port.DeclareTraits(port.Traits{
-	Kind:      &Kind,
+var traits = port.Traits{
 	Boot:      port.BootRule{Tree: port.Refuses, NotBooted: port.Follows},
 	Claims:    port.Claims{None: "the files belong to the programs that golem runs"},
 	Path:      port.PathTraits{Change: port.NoPath},
 	InTest:    port.MayUseContainers,
 	Migration: migrationOf,
-})
+}
 
 // migrationOf takes a command with `retry = false` and no `undo` for a migration.
 func migrationOf(g *scrolls.Glyph) []any {

@@ -17,7 +17,7 @@ import (
 )
 
 // Foretell returns the plan's entry for running a command because a glyph in its `triggered_by` changes.
-func (reconciler) Foretell(w *port.World, g *scrolls.Glyph, _, _ string) (*port.UnitEffect, error) {
+func (reconciler) Foretell(ctx context.Context, w *port.World, g *scrolls.Glyph, _, _ string) (*port.UnitEffect, error) {
 	if isDescribed(g) {
 		return &port.UnitEffect{Do: "run", Reason: "runs " + phrase(g), Caveat: caveatOf(w, g)}, nil
 	}
@@ -98,11 +98,11 @@ func (reconciler) Fire(ctx context.Context, w *port.World, g *scrolls.Glyph, res
 	return runAndCheck(ctx, w, g)
 }
 
-// FiresAsStep implements port.TriggerStepper. A triggered run of a command with `capture` needs its own journal entry,
+// FiresAsStep is a part of the port.ResourceType. A triggered run of a command with `capture` needs its own journal entry,
 // so that its changes can be undone.
 func (reconciler) FiresAsStep(g *scrolls.Glyph) bool { return captures(g) }
 
-// TriggerTurn implements port.TriggerStepper. It plans a triggered run of a command with `capture`. The previous run is
+// TriggerTurn is a part of the port.ResourceType. It plans a triggered run of a command with `capture`. The previous run is
 // not undone, and the new file changes are added to the recorded ones.
 func (reconciler) TriggerTurn(ctx context.Context, w *port.World, g *scrolls.Glyph, resource string) (_ *port.Turn, err error) {
 	rec, declared := w.Record(Sort, resource), g

@@ -44,12 +44,12 @@ func stopEffects(key scrolls.Key, stops []string) []port.UnitEffect {
 }
 
 // markRefusals corrects the plan's entries of the units that forbid their stop or restart. golem leaves those running.
-func markRefusals(w *port.World, effects []port.UnitEffect) ([]port.UnitEffect, error) {
+func markRefusals(ctx context.Context, w *port.World, effects []port.UnitEffect) ([]port.UnitEffect, error) {
 	for i, e := range effects {
 		if (e.Do != "stop" && e.Do != "restart") || !w.Host.Systemd() {
 			continue
 		}
-		u, err := systemd.Find(context.Background(), w, e.Unit)
+		u, err := systemd.Find(ctx, w, e.Unit)
 		if err != nil {
 			return nil, err
 		}

@@ -64,7 +64,7 @@ func (c client) observeExisting(ctx context.Context) (project, error) {
 	return running, err
 }
 
-// Adopt implements port.Adopter. The glyph has the project's first compose file as its content. The other files, like .env,
+// Adopt is a part of the port.ResourceType. The glyph has the project's first compose file as its content. The other files, like .env,
 // stay in use on the host.
 func (Reconciler) Adopt(ctx context.Context, w *port.World, _, name string) (scrolls.Attrs, error) {
 	c := client{w, name}

@@ -64,8 +64,8 @@ func (c *change) restartOthers(reason string) {
 	}
 }
 
-// ShowRestarts adds the project's other running services to a planned change, for a rollback that stops them all.
-func ShowRestarts(planned *port.Turn, reason string) {
+// showRestarts adds the project's other running services to a planned change, for a rollback that stops them all.
+func showRestarts(planned *port.Turn, reason string) {
 	t := planned.Work.(*turn)
 	t.restartOthers(reason)
 	for i := range t.Changes {
@@ -85,7 +85,7 @@ func (t *turn) takeCheckpoint(ctx context.Context) error {
 	return t.w.Checkpoint(ctx, set)
 }
 
-// DataOf implements port.Checkpointer.
+// DataOf is a part of the port.ResourceType.
 func (Reconciler) DataOf(ctx context.Context, _ *port.World, planned *port.Turn) (port.DataSet, bool, error) {
 	t := planned.Work.(*turn)
 	if t.Deferred != nil {
@@ -137,8 +137,8 @@ func (t *turn) warnOfDatabase() {
 	t.chooser.irreversible = append(t.chooser.irreversible, "its data has no way back if the new image migrates it; "+advice)
 }
 
-// CheckEarlierImages fails if a rollback cannot give a service the image that it had.
-func CheckEarlierImages(planned *port.Turn) error {
+// checkEarlierImages fails if a rollback cannot give a service the image that it had.
+func checkEarlierImages(planned *port.Turn) error {
 	t := planned.Work.(*turn)
 	past, err := t.chooser.undoneActions()
 	for _, name := range t.services() {
@@ -150,8 +150,8 @@ func CheckEarlierImages(planned *port.Turn) error {
 	return err
 }
 
-// FetchImages pulls the images that a planned change lacks.
-func FetchImages(ctx context.Context, w *port.World, planned *port.Turn) error {
+// fetchImages pulls the images that a planned change lacks.
+func fetchImages(ctx context.Context, w *port.World, planned *port.Turn) error {
 	t := planned.Work.(*turn)
 	return (&operator{client: client{w, t.name}, change: &t.change}).fetchImages(ctx)
 }

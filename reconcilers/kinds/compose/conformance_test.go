@@ -25,13 +25,13 @@ import (
 const projectDir = "/srv/shop"
 
 var subject = laws.Subject{
-	Reconciler: compose.Reconciler{},
-	Samples:    map[string]func(*rapid.T) scrolls.Attrs{"compose": sampleProject},
-	Host:       drawHost,
-	Sweepers:   []port.Reconciler{file.Reconciler{}},
-	Lost:       []string{projectDir},
-	Lose:       []string{"docker-compose", "--project-name=shop", "down"},
-	InMemory:   true,
+	Type:     compose.Type(),
+	Samples:  map[string]func(*rapid.T) scrolls.Attrs{"compose": sampleProject},
+	Host:     drawHost,
+	Sweepers: []*port.ResourceType{file.Type()},
+	Lost:     []string{projectDir},
+	Lose:     []string{"docker-compose", "--project-name=shop", "down"},
+	InMemory: true,
 	Drift: func(b *laws.Bench) string {
 		if b.OneOf("a container", "a file") == "a container" {
 			b.RunByHand("docker", "stop", "shop-web-1")
@@ -74,7 +74,7 @@ func enactFailingAt(b *laws.Bench, turn *port.Turn, n int) bool {
 		}
 		return nil
 	}
-	_, err := subject.Reconciler.Enact(b.Context(), b.World, b.Store, []*port.Turn{turn})
+	_, err := subject.Type.Enact(b.Context(), b.World, b.Store, []*port.Turn{turn})
 	b.World.Host.Fault = nil
 	if n > 0 {
 		b.Must(err)

@@ -74,8 +74,8 @@ type finalError struct {
 	isKeepable bool
 }
 
-// IsKeepable reports whether a project's step has failed in a way that lets on_exhaust = "keep" count the step as done.
-func IsKeepable(failure error) bool {
+// isKeepable reports whether a project's step has failed in a way that lets on_exhaust = "keep" count the step as done.
+func isKeepable(failure error) bool {
 	final, ok := errors.AsType[*finalError](failure)
 	return ok && final.isKeepable
 }
@@ -258,15 +258,15 @@ func (o *operator) pull(ctx context.Context, except []string) error {
 	return nil
 }
 
-// StopsServices reports whether a planned change is that of a project, and interrupts any of its services.
-func StopsServices(planned *port.Turn) bool {
+// stopsServices reports whether a planned change is that of a project, and interrupts any of its services.
+func stopsServices(planned *port.Turn) bool {
 	t, isProject := planned.Work.(*turn)
 	return isProject && planned.Step != nil && len(t.services(verbRestart, verbStop, verbRecreate, verbRemove)) > 0
 }
 
-// PullAhead pulls the images for a planned change that comes later in the leaf, so that a wrong tag there fails the leaf
+// pullAhead pulls the images for a planned change that comes later in the leaf, so that a wrong tag there fails the leaf
 // before the current change stops anything. It leaves the images that both need to the current change.
-func PullAhead(ctx context.Context, w *port.World, current, later *port.Turn) error {
+func pullAhead(ctx context.Context, w *port.World, current, later *port.Turn) error {
 	t, isProject := later.Work.(*turn)
 	if !isProject || later.Step == nil {
 		return nil

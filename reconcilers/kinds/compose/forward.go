@@ -24,8 +24,6 @@ type Redo struct {
 	note redoNote
 	// others are the other steps that are undone with the project's.
 	others []*state.Step
-	// checkouts is the reconciler of the kind git.
-	checkouts port.Reconciler
 }
 
 // A redoNote holds what an undo destroys of the new version. The journal stores it before the undo begins.
@@ -86,7 +84,7 @@ func preparedRedos(w *port.World) map[int64]*Redo {
 
 // PrepareRedo saves a project's new version, before any of the given steps is undone. Undo then uses the result. PrepareRedo
 // returns nil if s is not the first step of a project, or has given no service another image.
-func PrepareRedo(ctx context.Context, w *port.World, store port.Store, s *state.Step, all []*state.Step, checkouts port.Reconciler) (*Redo, error) {
+func PrepareRedo(ctx context.Context, w *port.World, store port.Store, s *state.Step, all []*state.Step) (*Redo, error) {
 	isFirst := s.Sort == Sort && all[slices.IndexFunc(all, func(other *state.Step) bool { return isOnSameProject(s, other) })] == s
 	if !isFirst || s.After == nil || len(s.Expect) == 0 || !w.Host.Booted {
 		return nil, nil
@@ -96,7 +94,7 @@ func PrepareRedo(ctx context.Context, w *port.World, store port.Store, s *state.
 	if err != nil || len(done.newImages()) == 0 {
 		return nil, err
 	}
-	r := &Redo{client: client{w, s.Resource}, step: s, done: done, checkouts: checkouts}
+	r := &Redo{client: client{w, s.Resource}, step: s, done: done}
 	r.others = slices.DeleteFunc(slices.Clone(all), func(other *state.Step) bool { return other == s })
 	text, err := store.UndoNote(s.ID)
 	if err != nil {

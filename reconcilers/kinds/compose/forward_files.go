@@ -100,7 +100,7 @@ func nodeBefore(s *state.Step) host.Node {
 // updatesTree reports whether a step changes a checkout or an archive that is declared before and after it.
 func updatesTree(s *state.Step) bool { return s.Before != nil && s.After != nil && len(s.Inverse) > 0 }
 
-func movesCheckout(s *state.Step) bool { return s.Sort == "git" && updatesTree(s) }
+func movesCheckout(s *state.Step) bool { return s.Sort == port.GitSort && updatesTree(s) }
 
 // redoCheckouts moves the checkouts to their new commits again. It undoes the opposite of each step, and so needs no new plan.
 func (r *Redo) redoCheckouts(ctx context.Context, store port.Store) error {
@@ -110,7 +110,7 @@ func (r *Redo) redoCheckouts(ctx context.Context, store port.Store) error {
 		}
 		opposite := *s
 		opposite.Inverse, opposite.Expect = s.Expect, s.Inverse
-		if err := r.checkouts.Undo(ctx, r.w, store, &opposite); err != nil {
+		if err := port.TypeOf(port.GitSort).Undo(ctx, r.w, store, &opposite); err != nil {
 			return err
 		}
 	}

@@ -13,9 +13,7 @@ import (
 	"golem/scrolls"
 )
 
-var _ port.HealthChecker = Reconciler{}
-
-// CheckHealth implements port.HealthChecker. Each service must run and stay up, or be a job that has exited with 0.
+// CheckHealth is a part of the port.ResourceType. Each service must run and stay up, or be a job that has exited with 0.
 func (Reconciler) CheckHealth(ctx context.Context, w *port.World, _ *scrolls.Glyph, name string) error {
 	c := client{w, name}
 	_, left, err := readRecord(w.Record(Sort, name))

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 	"golem/state"
 )
 
@@ -13,7 +12,7 @@ func TestTheEngineReadsAProjectsImagesFromTheJournalAndThePlan(t *testing.T) {
 	running := func(image string) project {
 		return project{Services: map[string]service{"job": {}, "web": {Containers: []container{{ImageID: image}}}}}
 	}
-	reader, good, bad := port.TraitsOfSort(Sort).Images, running("good"), running("bad")
+	reader, good, bad := Kind.Traits.Images, running("good"), running("bad")
 	undone, err := reader.Stored(host.Encode(bad))
 	if text := fmt.Sprint(undone); err != nil || text != "map[: job: web:bad]" {
 		t.Fatalf("the journal has the images %s: %v", text, err)
@@ -29,7 +28,7 @@ func TestAnEditOfAnUndeclaredFileNamesARelease(t *testing.T) {
 		return &state.Record{After: host.Encode(project{Copies: map[string]host.Node{"/srv/.env": host.FileNode([]byte(env))}})}
 	}
 	for next, isEdited := range map[string]bool{"A=1": false, "A=2": true} {
-		name, err := port.TraitsOfSort(Sort).Images.EditedFiles(&state.Step{Before: with("A=1"), After: with(next)})
+		name, err := Kind.Traits.Images.EditedFiles(&state.Step{Before: with("A=1"), After: with(next)})
 		if err != nil || (name != "") != isEdited {
 			t.Errorf("after %s, the release is %q: %v", next, name, err)
 		}

@@ -19,7 +19,7 @@ import (
 )
 
 // Sort is the journal's resource type for compose projects. The resource name is the project's name.
-const Sort = "compose"
+const Sort = port.ComposeSort
 
 // Kind defines the compose block of a scroll.
 var Kind = port.Kind{
@@ -78,6 +78,7 @@ var Kind = port.Kind{
 		Check:     check,
 		Canonical: canonical,
 	},
+	Traits: traits,
 }
 
 // arguments are the arguments of a compose glyph.

@@ -9,9 +9,9 @@ import (
 	"golem/reconcilers/port/readback"
 )
 
-// ReadHalted implements readback.HaltReader. It reads back the files and the added services, before the undo of an older
+// ReadHalted is a part of the port.ResourceType. It reads back the files and the added services, before the undo of an older
 // step can write the same paths, or remove docker.
-func (Reconciler) ReadHalted(ctx context.Context, w *port.World, r *readback.Reading) error {
+func (Reconciler) ReadHalted(ctx context.Context, w *port.World, r *port.Reading) error {
 	done, err := changeOf(r.Step)
 	if err != nil {
 		return err
@@ -26,8 +26,8 @@ func (Reconciler) ReadHalted(ctx context.Context, w *port.World, r *readback.Rea
 	}))
 }
 
-// ReadBack implements readback.Reader.
-func (Reconciler) ReadBack(ctx context.Context, w *port.World, r *readback.Reading) error {
+// ReadBack implements port.Reconciler.
+func (Reconciler) ReadBack(ctx context.Context, w *port.World, r *port.Reading) error {
 	c := client{w, r.Step.Resource}
 	if r.Turn != nil {
 		t := r.Turn.Work.(*turn)
@@ -77,7 +77,7 @@ func (c *change) unchangedService(name string, now service) string {
 
 // readBackFiles reads back the project's files. It skips directories, which docker creates for its mounts, and the files
 // that containers may write.
-func (c *change) readBackFiles(r *readback.Reading) {
+func (c *change) readBackFiles(r *port.Reading) {
 	for _, f := range c.Files {
 		if !f.IsShared && f.Before.Type != host.Dir && f.After.Type != host.Dir {
 			r.Path(string(f.Path), f.Before, f.After)
@@ -86,7 +86,7 @@ func (c *change) readBackFiles(r *readback.Reading) {
 }
 
 // readBackServices adds to r each of the named services of which unchanged returns a text.
-func (c client) readBackServices(ctx context.Context, r *readback.Reading, names []string, unchanged func(name string, now service) string) error {
+func (c client) readBackServices(ctx context.Context, r *port.Reading, names []string, unchanged func(name string, now service) string) error {
 	if len(names) == 0 {
 		return nil
 	}

@@ -15,24 +15,13 @@ import (
 // Reconciler manages compose projects.
 type Reconciler struct{}
 
-// Sort implements port.Reconciler.
-func (Reconciler) Sort() string { return Sort }
-
-// Kinds implements port.Reconciler.
-func (Reconciler) Kinds() []*port.Kind { return []*port.Kind{&Kind} }
-
-// WhyNoTree implements port.TreeRefuser.
-func (Reconciler) WhyNoTree() string {
-	return "A compose project needs a host that runs, and this is a file tree."
-}
-
 // Locate implements port.Reconciler. It refuses a host that is only a directory (--root), and two projects in one
 // directory.
 func (r Reconciler) Locate(_ context.Context, w *port.World, glyphs []*scrolls.Glyph, _ []port.Gone) (map[*scrolls.Glyph]port.Spot, []port.Mistake, error) {
 	spots, byDir := map[*scrolls.Glyph]port.Spot{}, map[string]*scrolls.Glyph{}
 	var refused []port.Mistake
 	if !w.Host.Booted {
-		refused = port.MistakesOfAll(glyphs, "", "Needs a live host", r.WhyNoTree())
+		refused = port.MistakesOfAll(glyphs, "", "Needs a live host", whyNoTree)
 	}
 	for _, g := range glyphs {
 		args := argumentsOf(g.Attrs)
@@ -58,7 +47,7 @@ func (Reconciler) Turn(ctx context.Context, w *port.World, r port.Request) (*por
 }
 
 // Prepare implements port.Reconciler.
-func (Reconciler) Prepare(w *port.World, planned *port.Turn) error {
+func (Reconciler) Prepare(ctx context.Context, w *port.World, planned *port.Turn) error {
 	if planned.ByProduct() { // a triggered restart, which TriggerTurn has already planned
 		return nil
 	}
@@ -71,21 +60,12 @@ func (Reconciler) Prepare(w *port.World, planned *port.Turn) error {
 	return t.plan()
 }
 
-// Batch implements port.Reconciler: each project is changed on its own.
-func (Reconciler) Batch([]*port.Turn) int { return 1 }
-
-// PlanBatch implements port.Reconciler.
-func (Reconciler) PlanBatch(context.Context, *port.World, []*port.Turn) error { return nil }
-
-// Sweep implements port.Reconciler. There is nothing to clean up: package paths removes unused parent directories.
-func (Reconciler) Sweep(context.Context, *port.World) ([]*port.Turn, error) { return nil, nil }
-
-// Keeps implements port.PathUser, so that the directories of the project's files stay.
+// Keeps is a part of the port.ResourceType, so that the directories of the project's files stay.
 func (Reconciler) Keeps(w *port.World, name string, g *scrolls.Glyph) []string {
 	return append(unitLinks(name), path.Join(realPath(w, argumentsOf(g.Attrs).dir), envName), backupItemPath(name))
 }
 
-// ShowFound implements port.FoundRedactor.
+// ShowFound is a part of the port.ResourceType.
 func (Reconciler) ShowFound(r *state.Record) json.RawMessage {
 	found, _, err := readRecord(r)
 	if err != nil {
@@ -94,7 +74,7 @@ func (Reconciler) ShowFound(r *state.Record) json.RawMessage {
 	return host.Encode(found.shown())
 }
 
-// TellFound implements port.Teller.
+// TellFound is a part of the port.ResourceType.
 func (Reconciler) TellFound(shown json.RawMessage) string {
 	var found struct {
 		Dir      string

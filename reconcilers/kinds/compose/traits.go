@@ -11,8 +11,7 @@ import (
 	"golem/state"
 )
 
-var _ = port.DeclareTraits(port.Traits{
-	Kind:   &Kind,
+var traits = port.Traits{
 	Boot:   port.BootRule{Tree: port.Refuses, NotBooted: port.Waits},
 	Claims: port.Claims{Files: projectPaths},
 	Path:   port.PathTraits{Change: port.NoPath},
@@ -20,7 +19,7 @@ var _ = port.DeclareTraits(port.Traits{
 	Images: imageReader{},
 
 	WatchesStarts: true,
-})
+}
 
 // projectPaths claims the files that golem keeps for a project. A file in a writable mount has only its first content from golem.
 func projectPaths(_ context.Context, _ *host.Host, r *state.Record, _ state.Layer) (claims.Set, error) {

@@ -63,10 +63,10 @@ func (t *turn) warnOfLateFiles() {
 	}
 }
 
-// Foretell implements port.Firer.
-func (Reconciler) Foretell(w *port.World, g *scrolls.Glyph, name, _ string) (*port.UnitEffect, error) {
+// Foretell is a part of the port.ResourceType.
+func (Reconciler) Foretell(ctx context.Context, w *port.World, g *scrolls.Glyph, name, _ string) (*port.UnitEffect, error) {
 	f := forecastOf(w, name)
-	t, err := newTurn(context.Background(), w, port.Request{Resource: name, Set: []*scrolls.Glyph{g}})
+	t, err := newTurn(ctx, w, port.Request{Resource: name, Set: []*scrolls.Glyph{g}})
 	if err != nil {
 		return nil, err
 	}
@@ -96,16 +96,16 @@ func (Reconciler) Foretell(w *port.World, g *scrolls.Glyph, name, _ string) (*po
 	return &port.UnitEffect{Do: string(verbRestart), Reason: strings.Join(parts, "; ")}, nil
 }
 
-// Fire implements port.Firer. It does nothing: TriggerTurn plans the restart as a journaled change, which has its own
+// Fire is a part of the port.ResourceType. It does nothing: TriggerTurn plans the restart as a journaled change, which has its own
 // undo.
 func (Reconciler) Fire(context.Context, *port.World, *scrolls.Glyph, string, string) (bool, error) {
 	return false, nil
 }
 
-// FiresAsStep implements port.TriggerStepper.
+// FiresAsStep is a part of the port.ResourceType.
 func (Reconciler) FiresAsStep(*scrolls.Glyph) bool { return true }
 
-// TriggerTurn implements port.TriggerStepper.
+// TriggerTurn is a part of the port.ResourceType.
 func (Reconciler) TriggerTurn(ctx context.Context, w *port.World, _ *scrolls.Glyph, name string) (*port.Turn, error) {
 	record, f := w.Record(Sort, name), forecastOf(w, name)
 	if record == nil || len(f.firings) == 0 {

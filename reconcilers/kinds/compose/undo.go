@@ -3,7 +3,6 @@ package compose
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -23,15 +22,11 @@ func haltedSteps(w *port.World) map[int64]bool {
 	return host.Remember(&w.Host.Cache, "halted projects", func() map[int64]bool { return map[int64]bool{} })
 }
 
-// Halt implements port.Halter.
-func (Reconciler) Halt(ctx context.Context, w *port.World, s *state.Step) error {
+// Halt is a part of the port.ResourceType.
+func (Reconciler) Halt(ctx context.Context, w *port.World, store port.Store, s *state.Step) error {
 	done, err := changeOf(s)
 	if err != nil {
 		return err
-	}
-	store, ok := w.Blobs.(*host.LockedBlobs).Blobs.(port.Store) // Halt's signature is public API, and has no store parameter
-	if !ok {
-		return fmt.Errorf("undo the project %s: the journal is not open for writing", s.Resource)
 	}
 	return client{w, s.Resource}.halt(ctx, store, s, done)
 }
@@ -234,7 +229,7 @@ func (c client) restoreImages(ctx context.Context, done *change) error {
 	return c.images().HoldOnly(ctx, c.imageOwner(), done.From.Held.IDs())
 }
 
-// Stays implements port.Stayer.
+// Stays is a part of the port.ResourceType.
 func (Reconciler) Stays(s *state.Step, _ bool) string { return s.Stays }
 
 // recoveredProjects has, in a plan, the projects as the recovery of a crashed run will leave them.
@@ -243,7 +238,7 @@ func recoveredProjects(w *port.World) map[string]project {
 }
 
 // Foresee implements port.Reconciler.
-func (Reconciler) Foresee(w *port.World, s *state.Step) error {
+func (Reconciler) Foresee(ctx context.Context, w *port.World, s *state.Step) error {
 	done, err := changeOf(s)
 	if err != nil {
 		return err

@@ -20,12 +20,12 @@ import (
 
 func TestContainersConform(t *testing.T) {
 	laws.Run(t, laws.Subject{
-		Reconciler: container.Reconciler,
-		Samples:    map[string]func(t *rapid.T) scrolls.Attrs{"container": sampleContainer},
-		Host:       bootPods,
-		Sweepers:   []port.Reconciler{container.ImageReconciler},
-		Lose:       []string{"podman", "rm", "--force", "web"},
-		InMemory:   true,
+		Type:     container.Type(),
+		Samples:  map[string]func(t *rapid.T) scrolls.Attrs{"container": sampleContainer},
+		Host:     bootPods,
+		Sweepers: []*port.ResourceType{container.ImageType()},
+		Lose:     []string{"podman", "rm", "--force", "web"},
+		InMemory: true,
 		Drift: func(b *laws.Bench) string {
 			engine := cmp.Or(port.Str(b.Glyph.Attrs, "engine"), "podman")
 			if b.Glyph.Attrs["state"] == "stopped" {
@@ -40,11 +40,11 @@ func TestContainersConform(t *testing.T) {
 
 func TestNetworksConform(t *testing.T) {
 	laws.Run(t, laws.Subject{
-		Reconciler: container.NetworkReconciler,
-		Samples:    map[string]func(t *rapid.T) scrolls.Attrs{"network": sampleNetwork},
-		Lose:       []string{"podman", "network", "rm", "--force", "lan"},
-		Host:       bootNetworks,
-		InMemory:   true,
+		Type:     container.NetworkType(),
+		Samples:  map[string]func(t *rapid.T) scrolls.Attrs{"network": sampleNetwork},
+		Lose:     []string{"podman", "network", "rm", "--force", "lan"},
+		Host:     bootNetworks,
+		InMemory: true,
 		Drift: func(b *laws.Bench) string {
 			b.RunByHand(port.Str(b.Glyph.Attrs, "engine"), "network", "rm", port.Str(b.Glyph.Attrs, "name"))
 			return ""

@@ -34,5 +34,5 @@
 //
 // # Tests
 //
-// internal/enginetest/law_test.go applies, undoes and interrupts random containers on fake engines. e2e/containers tests the real engines.
+// enginetest/law_test.go applies, undoes and interrupts random containers on fake engines. e2e/containers tests the real engines.
 package container

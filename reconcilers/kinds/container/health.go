@@ -11,7 +11,7 @@ import (
 	"golem/scrolls"
 )
 
-// CheckHealth implements port.HealthChecker: it fails if the container keeps restarting. A stopped or missing container
+// CheckHealth is a part of the port.ResourceType: it fails if the container keeps restarting. A stopped or missing container
 // passes, because the plan reports it as drift.
 func (reconciler) CheckHealth(ctx context.Context, w *port.World, g *scrolls.Glyph, resource string) error {
 	if containerArgumentsOf(g.Attrs).state == "stopped" {

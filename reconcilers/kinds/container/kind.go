@@ -92,6 +92,7 @@ var Kind = port.Kind{
 		Check:     check,
 		Canonical: canonical,
 	},
+	Traits: traits,
 }
 
 // containerArguments are the arguments of a container glyph. An unset argument has its zero value.

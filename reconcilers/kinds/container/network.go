@@ -45,6 +45,7 @@ var NetworkKind = port.Kind{
 		Check:     checkNetwork,
 		Canonical: canonicalNetwork,
 	},
+	Traits: networkTraits,
 }
 
 // networkArguments are the arguments of a network glyph. An unset argument has its zero value.

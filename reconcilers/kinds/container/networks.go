@@ -37,10 +37,7 @@ type (
 	networkChange = single.Change[networkState]
 )
 
-// TellsPorts is the marker method of port.PortTeller: the plan need not assume that a network change may free any port.
-func (networkReconciler) TellsPorts() {}
-
-// TellFound implements port.Teller. It describes in a few words the network's state before golem managed it.
+// TellFound is a part of the port.ResourceType. It describes in a few words the network's state before golem managed it.
 func (networkReconciler) TellFound(found json.RawMessage) string {
 	var s networkState
 	if json.Unmarshal(found, &s) != nil || !s.There() {
@@ -128,10 +125,6 @@ func (e engine) networks(ctx context.Context) ([]*network, error) {
 type networks struct{}
 
 func (networks) Name(g *scrolls.Glyph) string { return containers{}.Name(g) }
-
-func (networks) WhyNoTree() string {
-	return "A network needs a host that runs, and this is a file tree."
-}
 
 // Preload inspects the networks in one batch per engine, and reports overlapping subnets.
 func (n networks) Preload(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, resources []string) ([]port.Mistake, error) {

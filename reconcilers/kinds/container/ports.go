@@ -96,9 +96,9 @@ func sharedPorts(glyphs []*scrolls.Glyph) []port.Mistake {
 
 // checkPorts fails the plan of a container if one of its host ports is in use. It accepts the port if an earlier change
 // in the plan stops the container that occupies it, or runs a program, which could free any port.
-func (e engine) checkPorts(name string, c change) error {
+func (e engine) checkPorts(ctx context.Context, name string, c change) error {
 	taken := sockets.Listening(e.w.Host)
-	all, err := e.about(context.Background(), name)
+	all, err := e.about(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -107,7 +107,7 @@ func (e engine) checkPorts(name string, c change) error {
 		if !taken.Has(p.Port) || (now != nil && now.holds(p)) {
 			continue
 		}
-		by, stops, err := e.holder(p)
+		by, stops, err := e.holder(ctx, p)
 		holderLeaves := by != nil && (stops || by.ID == c.From.ID || by.ID == c.To.Aside)
 		if err != nil || e.w.AfterPrograms || holderLeaves {
 			continue // the port may be free when the container starts
@@ -149,10 +149,10 @@ func (c *container) holds(p portMapping) bool {
 
 // holder returns the podman or docker container that occupies a host port, or nil. The second result is true if the plan
 // so far stops or removes that container.
-func (e engine) holder(p portMapping) (by *container, stops bool, err error) {
+func (e engine) holder(ctx context.Context, p portMapping) (by *container, stops bool, err error) {
 	for _, name := range Engines {
 		other := engine{e.w, name}
-		all, err := other.containers(context.Background())
+		all, err := other.containers(ctx)
 		if errors.As(err, new(*NoEngineError)) || (err != nil && other.name != e.name) {
 			continue // a missing or stopped engine occupies no port
 		}

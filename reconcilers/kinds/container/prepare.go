@@ -11,12 +11,12 @@ import (
 )
 
 // Prepare checks that a container's ports, mount sources, networks and image will be available when golem applies the change.
-func (containers) Prepare(w *port.World, t *port.Turn, c change) error {
+func (containers) Prepare(ctx context.Context, w *port.World, t *port.Turn, c change) error {
 	e, name := splitResource(w, c.Resource)
 	makes := c.To.Make != c.From.Make
 	starts := c.To.Running && (makes || !c.From.Running)
 	if len(t.Set) > 0 && !w.Applying && starts {
-		if err := e.checkPorts(name, c); err != nil {
+		if err := e.checkPorts(ctx, name, c); err != nil {
 			return err
 		}
 	}
@@ -26,7 +26,7 @@ func (containers) Prepare(w *port.World, t *port.Turn, c change) error {
 	if len(t.Set) == 0 || !makes || c.To.Make == "" {
 		return nil
 	}
-	if err := cmp.Or(e.require(context.Background(), t), e.checkVersion(context.Background())); err != nil {
+	if err := cmp.Or(e.require(ctx, t), e.checkVersion(ctx)); err != nil {
 		return err
 	}
 	for _, m := range containerArgumentsOf(c.Glyph.Attrs).mounts {
@@ -43,7 +43,7 @@ func (containers) Prepare(w *port.World, t *port.Turn, c change) error {
 		}
 	}
 	for _, network := range networksOf(c.Glyph) {
-		there, err := e.willHaveNetwork(network)
+		there, err := e.willHaveNetwork(ctx, network)
 		if err != nil {
 			return err
 		}
@@ -52,7 +52,7 @@ func (containers) Prepare(w *port.World, t *port.Turn, c change) error {
 				"the network %s will not be there when the container is made. Declare it before", host.Quoted(network))
 		}
 	}
-	return e.recordImage(t, c)
+	return e.recordImage(ctx, t, c)
 }
 
 // willExist reports whether a path will exist after the changes that are planned so far.
@@ -66,11 +66,11 @@ func willExist(w *port.World, p string) (bool, error) {
 }
 
 // willHaveNetwork reports whether a network will exist after the changes that are planned so far.
-func (e engine) willHaveNetwork(name string) (bool, error) {
+func (e engine) willHaveNetwork(ctx context.Context, name string) (bool, error) {
 	if s, ok := NetworkReconciler.Foreseen(e.w, e.name+":"+name); ok {
 		return s.There(), nil
 	}
-	n, err := e.network(context.Background(), name)
+	n, err := e.network(ctx, name)
 	return n != nil, err
 }
 
@@ -78,8 +78,8 @@ func (e engine) willHaveNetwork(name string) (bool, error) {
 const formerImage = ", formerly "
 
 // recordImage adds the container's image to the journal if golem will pull or load it, so that it can be removed later.
-func (e engine) recordImage(t *port.Turn, c change) error {
-	ctx, image := context.Background(), containerArgumentsOf(c.Glyph.Attrs).image
+func (e engine) recordImage(ctx context.Context, t *port.Turn, c change) error {
+	image := containerArgumentsOf(c.Glyph.Attrs).image
 	resource := e.name + ":" + image
 	_, file, archive := archiveOf(image)
 	known := e.w.Ledger[host.RecordKey(imageSort, resource)]

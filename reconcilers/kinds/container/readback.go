@@ -8,8 +8,8 @@ import (
 	"golem/reconcilers/port/readback"
 )
 
-// ReadBack implements readback.Reader.
-func (r reconciler) ReadBack(ctx context.Context, w *port.World, reading *readback.Reading) error {
+// ReadBack implements port.Reconciler.
+func (r reconciler) ReadBack(ctx context.Context, w *port.World, reading *port.Reading) error {
 	c, acts, err := r.ChangeOf(reading)
 	if err != nil || !acts {
 		return err
@@ -37,8 +37,8 @@ func (r reconciler) ReadBack(ctx context.Context, w *port.World, reading *readba
 	return nil
 }
 
-// ReadBack implements readback.Reader.
-func (r networkReconciler) ReadBack(ctx context.Context, w *port.World, reading *readback.Reading) error {
+// ReadBack implements port.Reconciler.
+func (r networkReconciler) ReadBack(ctx context.Context, w *port.World, reading *port.Reading) error {
 	c, acts, err := r.ChangeOf(reading)
 	if err != nil || !acts {
 		return err

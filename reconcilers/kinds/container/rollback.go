@@ -8,8 +8,8 @@ import (
 	"golem/state"
 )
 
-// Halt implements port.Halter. It removes a container that the step created, or stops a container that the step started.
-func (r reconciler) Halt(ctx context.Context, w *port.World, s *state.Step) error {
+// Halt is a part of the port.ResourceType. It removes a container that the step created, or stops a container that the step started.
+func (r reconciler) Halt(ctx context.Context, w *port.World, _ port.Store, s *state.Step) error {
 	c, acts, err := r.Inverse(s)
 	if err != nil || !acts {
 		return err

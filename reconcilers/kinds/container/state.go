@@ -25,7 +25,7 @@ const (
 // Reconciler manages containers, NetworkReconciler networks, and ImageReconciler the images that golem pulled.
 var (
 	Reconciler        = reconciler{single.New[containerState](&Kind, containers{})}
-	NetworkReconciler = networkReconciler{single.New(&NetworkKind, networks{})}
+	NetworkReconciler = networkReconciler{single.New[networkState](&NetworkKind, networks{})}
 	ImageReconciler   = imageReconciler{single.New(&port.Kind{Sort: imageSort}, images{})}
 )
 
@@ -101,10 +101,6 @@ func (containers) Name(g *scrolls.Glyph) string {
 	return engineName(g) + ":" + port.Str(g.Attrs, "name")
 }
 
-func (containers) WhyNoTree() string {
-	return "A container needs a host that runs, and this is a file tree."
-}
-
 // Preload inspects the containers in one batch per engine, and reports ports that are declared twice.
 func (containers) Preload(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, resources []string) ([]port.Mistake, error) {
 	for e, names := range byEngine(w, resources) {
@@ -171,10 +167,7 @@ func (containers) Show(s containerState) map[string]any {
 	return shown
 }
 
-// TellsPorts is the marker method of port.PortTeller: the plan need not assume that a container change may free any port.
-func (reconciler) TellsPorts() {}
-
-// TellFound implements port.Teller. It describes in a few words the container's state before golem managed it.
+// TellFound is a part of the port.ResourceType. It describes in a few words the container's state before golem managed it.
 func (reconciler) TellFound(found json.RawMessage) string {
 	var s containerState
 	if json.Unmarshal(found, &s) != nil || !s.There() {

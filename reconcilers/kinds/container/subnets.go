@@ -44,12 +44,11 @@ func sharedSubnets(glyphs []*scrolls.Glyph) []port.Mistake {
 
 // Prepare checks that the engine has a new network's driver, and that the subnet will not overlap with another network
 // or with an interface of the host.
-func (networks) Prepare(w *port.World, t *port.Turn, c networkChange) error {
+func (networks) Prepare(ctx context.Context, w *port.World, t *port.Turn, c networkChange) error {
 	creates := c.To.Make != "" && c.To.Make != c.From.Make
 	if w.Applying || len(t.Set) == 0 || !creates {
 		return nil
 	}
-	ctx := context.Background()
 	e, _ := splitResource(w, c.Resource)
 	if err := cmp.Or(e.require(ctx, t), e.checkVersion(ctx)); err != nil {
 		return err

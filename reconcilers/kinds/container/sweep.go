@@ -12,7 +12,7 @@ import (
 	"golem/state"
 )
 
-// Sweep implements port.Reconciler. It removes the images that golem pulled and that no container needs, and untags the
+// Sweep is a part of the port.ResourceType. It removes the images that golem pulled and that no container needs, and untags the
 // old images that it no longer keeps for a rollback.
 func (r imageReconciler) Sweep(ctx context.Context, w *port.World) ([]*port.Turn, error) {
 	var ofHolds, unneeded []*state.Entry
@@ -94,7 +94,7 @@ func (r imageReconciler) sweepImage(ctx context.Context, w *port.World, entry *s
 	return r.SweepTurn(w, entry.Resource, now, to, why), nil
 }
 
-// TellByProduct implements port.ByProductTeller. It describes the cleanup of an image for plans and reports.
+// TellByProduct is a part of the port.ResourceType. It describes the cleanup of an image for plans and reports.
 func (imageReconciler) TellByProduct(t *port.Turn) *port.ByProduct {
 	told := &port.ByProduct{Title: "Images golem pulled", Name: host.RecordKey(imageSort, t.Resource), Op: state.Remove}
 	if isHolds(t.Resource) {
@@ -112,9 +112,9 @@ func (imageReconciler) TellByProduct(t *port.Turn) *port.ByProduct {
 	return told
 }
 
-// There implements port.Lasting. It reports whether an image that golem added still exists after an undo.
-func (imageReconciler) There(w *port.World, made *state.Entry) (bool, error) {
+// There is a part of the port.ResourceType. It reports whether an image that golem added still exists after an undo.
+func (imageReconciler) There(ctx context.Context, w *port.World, made *state.Entry) (bool, error) {
 	e, _ := splitResource(w, made.Resource)
-	_, now, err := e.lookUp(context.Background(), made)
+	_, now, err := e.lookUp(ctx, made)
 	return now.There, err
 }

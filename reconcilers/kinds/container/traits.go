@@ -2,19 +2,17 @@ package container
 
 import "golem/reconcilers/port"
 
-var _ = port.DeclareTraits(port.Traits{
-	Kind:   &Kind,
+var traits = port.Traits{
 	Boot:   port.BootRule{Tree: port.Refuses, NotBooted: port.Waits},
 	Claims: port.Claims{None: "the files belong to the programs that golem runs"},
 	Path:   port.PathTraits{Change: port.NoPath},
 	InTest: port.RunsContainers,
 	Images: imageReader{},
-})
+}
 
-var _ = port.DeclareTraits(port.Traits{
-	Kind:   &NetworkKind,
+var networkTraits = port.Traits{
 	Boot:   port.BootRule{Tree: port.Refuses, NotBooted: port.Waits},
 	Claims: port.Claims{None: "the files belong to the programs that golem runs"},
 	Path:   port.PathTraits{Change: port.NoPath},
 	InTest: port.NeedsEngine,
-})
+}

@@ -29,13 +29,13 @@ func (e engine) isUndeclared() bool {
 
 // Prepare implements port.Reconciler. Removing a network may be postponed to the end of the run, when the engine may
 // already be uninstalled. In that case, Prepare plans the network again, now that its containers' changes are known.
-func (r networkReconciler) Prepare(w *port.World, t *port.Turn) error {
+func (r networkReconciler) Prepare(ctx context.Context, w *port.World, t *port.Turn) error {
 	if e, _ := splitResource(w, t.Resource); t.Postpone && !w.Applying && e.isUndeclared() {
-		again, err := r.Turn(context.Background(), w, t.Request)
+		again, err := r.Turn(ctx, w, t.Request)
 		if err != nil {
 			return err
 		}
 		*t = *again
 	}
-	return r.Reconciler.Prepare(w, t)
+	return r.Reconciler.Prepare(ctx, w, t)
 }

@@ -247,7 +247,7 @@ func some(t *rapid.T, optional scrolls.Attrs) scrolls.Attrs {
 
 var (
 	databaseSubject = laws.Subject{
-		Reconciler: DatabaseReconciler, InMemory: true, Host: drawHost, Lose: []string{"drop"}, Drift: changeDatabase,
+		Type: DatabaseType(), InMemory: true, Host: drawHost, Lose: []string{"drop"}, Drift: changeDatabase,
 		Samples: map[string]func(t *rapid.T) scrolls.Attrs{
 			"database": func(t *rapid.T) scrolls.Attrs {
 				return some(t, scrolls.Attrs{"owner": "old", "extensions": []any{"hstore", "citext"}, "purge": true})
@@ -255,7 +255,7 @@ var (
 		},
 	}
 	userSubject = laws.Subject{
-		Reconciler: UserReconciler, InMemory: true, Host: drawHost, Lose: []string{"drop"}, Drift: changeUser,
+		Type: UserType(), InMemory: true, Host: drawHost, Lose: []string{"drop"}, Drift: changeUser,
 		Samples: map[string]func(t *rapid.T) scrolls.Attrs{
 			"database_user": func(t *rapid.T) scrolls.Attrs {
 				return some(t, scrolls.Attrs{
@@ -338,7 +338,7 @@ func TestAnApplyDropsNoMoreDataThanItsPlanShowed(t *testing.T) {
 		b.World.Forget()
 		turn, err := DatabaseReconciler.Turn(t.Context(), b.World, request)
 		b.Must(err)
-		b.Must(DatabaseReconciler.Prepare(b.World, turn))
+		b.Must(DatabaseReconciler.Prepare(context.Background(), b.World, turn))
 		if b.Enact(turn); m.Inside["new"] == nil {
 			t.Fatalf("it was dropped: %+v", turn.Changes)
 		}

@@ -62,10 +62,6 @@ type (
 
 func (databases) Name(g *scrolls.Glyph) string { return databaseAt(g.Attrs).resource() }
 
-func (databases) WhyNoTree() string {
-	return "A database needs a running server, and this is a file tree."
-}
-
 // Look is never called. LookFor replaces it, because only the glyph identifies the server.
 func (databases) Look(context.Context, *port.World, string) (Database, error) { return Database{}, nil }
 

@@ -138,7 +138,7 @@ func (databases) Undeclare(ctx context.Context, w *port.World, v databaseView) (
 
 // Settle cancels a database's drop if the approved plan kept the database, or expected it to be empty and it no longer
 // is.
-func (databases) Settle(_ *port.World, v databaseView, target databaseTarget, planned *databaseTarget) (databaseTarget, error) {
+func (databases) Settle(ctx context.Context, _ *port.World, v databaseView, target databaseTarget, planned *databaseTarget) (databaseTarget, error) {
 	drops := len(v.Set) == 0 && !target.Forget && !target.To.Exists
 	switch {
 	case planned == nil || !drops:
@@ -154,7 +154,7 @@ func (databases) Settle(_ *port.World, v databaseView, target databaseTarget, pl
 
 // Prepare announces the backup of a database that is dropped with its data. While planning, it also schedules a drop that
 // waits for the end of the run. An apply schedules that drop only after verifying the dump.
-func (databases) Prepare(w *port.World, t *port.Turn, c single.Change[Database]) error {
+func (databases) Prepare(ctx context.Context, w *port.World, t *port.Turn, c single.Change[Database]) error {
 	if c.To.Purge {
 		t.BacksUp = append(t.BacksUp[:0], port.KeptNote(dumpPath(c.To.At), host.Node{Type: host.File}, purgeReason))
 	}

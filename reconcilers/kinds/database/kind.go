@@ -68,6 +68,7 @@ var DatabaseKind = port.Kind{
 		Check:     checkDatabase,
 		Canonical: canonical,
 	},
+	Traits: databaseTraits,
 }
 
 // databaseArguments are the arguments of a database glyph, apart from its address, which databaseAt reads.
@@ -123,6 +124,7 @@ var UserKind = port.Kind{
 		Check:     checkUser,
 		Canonical: canonical,
 	},
+	Traits: userTraits,
 }
 
 // userArguments are the arguments of a database_user glyph, apart from its address, which userAt reads.

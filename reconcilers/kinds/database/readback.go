@@ -4,19 +4,18 @@ import (
 	"context"
 
 	"golem/reconcilers/port"
-	"golem/reconcilers/port/readback"
 )
 
-// ReadHalted implements readback.HaltReader. It reads back a creation or change, while the server still runs.
-func (own reconciler[S]) ReadHalted(ctx context.Context, w *port.World, r *readback.Reading) error {
+// ReadHalted is a part of the port.ResourceType. It reads back a creation or change, while the server still runs.
+func (own reconciler[S]) ReadHalted(ctx context.Context, w *port.World, r *port.Reading) error {
 	if !declares(r.Step) {
 		return nil
 	}
 	return own.Reconciler.ReadBack(ctx, w, r)
 }
 
-// ReadBack implements readback.Reader.
-func (own reconciler[S]) ReadBack(ctx context.Context, w *port.World, r *readback.Reading) error {
+// ReadBack implements port.Reconciler.
+func (own reconciler[S]) ReadBack(ctx context.Context, w *port.World, r *port.Reading) error {
 	if r.Turn != nil {
 		return own.Reconciler.ReadBack(ctx, w, r)
 	}

@@ -41,8 +41,8 @@ func (r reconciler[S]) Turn(ctx context.Context, w *port.World, req port.Request
 }
 
 // Prepare refuses a planned change if the server is unavailable, unless an earlier change in the run may fix that.
-func (r reconciler[S]) Prepare(w *port.World, t *port.Turn) error {
-	if err := r.Reconciler.Prepare(w, t); err != nil {
+func (r reconciler[S]) Prepare(ctx context.Context, w *port.World, t *port.Turn) error {
+	if err := r.Reconciler.Prepare(ctx, w, t); err != nil {
 		return err
 	}
 	k, ok := t.Work.(*single.Work[S])
@@ -115,7 +115,7 @@ func declares(s *state.Step) bool { return s.After != nil }
 
 // Halt is the first phase of an undo. It reverts a creation or change while the server still runs, because the rest of the
 // undo may stop the server. A removal is reverted later, in Undo, when a server that the run stopped is running again.
-func (r reconciler[S]) Halt(ctx context.Context, w *port.World, s *state.Step) error {
+func (r reconciler[S]) Halt(ctx context.Context, w *port.World, _ port.Store, s *state.Step) error {
 	if !declares(s) {
 		return nil
 	}

@@ -2,18 +2,16 @@ package database
 
 import "golem/reconcilers/port"
 
-var _ = port.DeclareTraits(port.Traits{
-	Kind:   &DatabaseKind,
+var databaseTraits = port.Traits{
 	Boot:   port.BootRule{Tree: port.Refuses, NotBooted: port.Waits},
 	Claims: port.Claims{None: "the files belong to the programs that golem runs"},
 	Path:   port.PathTraits{Change: port.NoPath},
 	InTest: port.MayUseContainers,
-})
+}
 
-var _ = port.DeclareTraits(port.Traits{
-	Kind:   &UserKind,
+var userTraits = port.Traits{
 	Boot:   port.BootRule{Tree: port.Refuses, NotBooted: port.Waits},
 	Claims: port.Claims{None: "the files belong to the programs that golem runs"},
 	Path:   port.PathTraits{Change: port.NoPath},
 	InTest: port.MayUseContainers,
-})
+}

@@ -59,10 +59,6 @@ type (
 
 func (users) Name(g *scrolls.Glyph) string { return userAt(g.Attrs).resource() }
 
-func (users) WhyNoTree() string {
-	return "A database_user needs a running server, and this is a file tree."
-}
-
 // Look is never called. LookFor replaces it, because only the glyph identifies the server.
 func (users) Look(context.Context, *port.World, string) (User, error) { return User{}, nil }
 

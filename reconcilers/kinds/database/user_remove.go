@@ -102,7 +102,7 @@ func holdsOf(ctx context.Context, s *server, u *userEntry, now User) ([]hold, er
 
 // Settle disables a user instead of dropping it if the user still has objects, grants or settings after the earlier steps.
 // A run never drops a user that the approved plan only disables. For a declared user, Settle calls followRestart.
-func (users) Settle(w *port.World, v userView, target userTarget, planned *userTarget) (userTarget, error) {
+func (users) Settle(ctx context.Context, w *port.World, v userView, target userTarget, planned *userTarget) (userTarget, error) {
 	if len(v.Set) > 0 {
 		return followRestart(w, v, target, planned)
 	}

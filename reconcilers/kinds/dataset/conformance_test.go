@@ -20,7 +20,7 @@ import (
 // TestConformance checks the laws of package laws, with and without a pending restore. e2e/modules restores real data.
 func TestConformance(t *testing.T) {
 	laws.Run(t, laws.Subject{
-		Reconciler: Reconciler,
+		Type: Type(),
 		Samples: map[string]func(t *rapid.T) scrolls.Attrs{
 			"dataset": func(t *rapid.T) scrolls.Attrs {
 				return scrolls.Attrs{"name": rapid.SampledFrom([]string{"mail", "new"}).Draw(t, "name"), "paths": []any{"/var/vmail"}}

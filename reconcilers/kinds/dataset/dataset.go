@@ -14,11 +14,6 @@ var Reconciler = reconciler{single.New[State](&Kind, datasets{})}
 
 type reconciler struct{ single.Reconciler[State] }
 
-var (
-	_ port.Reviewer        = reconciler{}
-	_ single.Stayer[State] = datasets{}
-)
-
 // A State says whether a dataset waits for its restore. The journal stores it.
 type State struct {
 	Pending bool `json:"pending,omitempty"`

@@ -70,6 +70,7 @@ var Kind = port.Kind{
 		Check:    check,
 		Brings:   bringsItem,
 	},
+	Traits: traits,
 }
 
 type arguments struct {

@@ -18,7 +18,7 @@ const (
 
 func TestConformance(t *testing.T) {
 	laws.Run(t, laws.Subject{
-		Reconciler: Reconciler, InMemory: true, Lost: []string{answersFile},
+		Type: Type(), InMemory: true, Lost: []string{answersFile},
 		Drift: func(b *laws.Bench) string {
 			file := answersFile
 			if b.Glyph.Attrs["type"] == "password" {

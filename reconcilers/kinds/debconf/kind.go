@@ -44,6 +44,7 @@ var Kind = port.Kind{
 	},
 	Hidden:  []string{"value"},
 	Shields: func(g *scrolls.Glyph, _ string) bool { return argumentsOf(g.Attrs).isPassword() },
+	Traits:  traits,
 }
 
 // arguments are the arguments of a debconf glyph.

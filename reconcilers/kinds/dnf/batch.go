@@ -14,7 +14,7 @@ import (
 // bringsRepository matches the usual names of packages that add a repository, like epel-release.
 var bringsRepository = pattern.Of(`-(release|repos?)(-|$)`)
 
-// Batch implements port.Reconciler. Installations and removals get separate transactions, and dnf has one setting for weak
+// Batch is a part of the port.ResourceType. Installations and removals get separate transactions, and dnf has one setting for weak
 // dependencies in each.
 func (Reconciler) Batch(turns []*port.Turn) int {
 	first := turnOf(turns[0])
@@ -75,7 +75,7 @@ func newBatch(ctx context.Context, w *port.World, outs []*port.Turn) (b *batch, 
 	return b, err
 }
 
-// PlanBatch implements port.Reconciler.
+// PlanBatch is a part of the port.ResourceType.
 func (Reconciler) PlanBatch(ctx context.Context, w *port.World, outs []*port.Turn) error {
 	b, err := newBatch(ctx, w, outs)
 	if err != nil {

@@ -16,13 +16,13 @@ import (
 
 func TestConformance(t *testing.T) {
 	laws.Run(t, laws.Subject{
-		Reconciler: dnf.Reconciler{},
-		Samples:    map[string]func(t *rapid.T) scrolls.Attrs{"dnf": sample},
-		Host:       boot,
-		InMemory:   true,
-		ToolState:  []string{"/var/lib/rpm", "/var/lib/dnf"},
-		Lose:       []string{"dnf", "remove", "shop"},
-		Drift:      drift,
+		Type:      dnf.Type(),
+		Samples:   map[string]func(t *rapid.T) scrolls.Attrs{"dnf": sample},
+		Host:      boot,
+		InMemory:  true,
+		ToolState: []string{"/var/lib/rpm", "/var/lib/dnf"},
+		Lose:      []string{"dnf", "remove", "shop"},
+		Drift:     drift,
 	})
 }
 

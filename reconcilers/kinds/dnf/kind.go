@@ -72,6 +72,7 @@ var Kind = port.Kind{
 		Check:         check,
 		Canonical:     func(a scrolls.Attrs) scrolls.Attrs { return port.Without(port.WithoutPresent(a), "recommends") },
 	},
+	Traits: traits,
 }
 
 // arguments holds the arguments of a glyph; Kind documents them.

@@ -15,15 +15,10 @@ import (
 	"golem/scrolls"
 )
 
-// WhyNoTree implements port.TreeRefuser.
-func (Reconciler) WhyNoTree() string {
-	return "A package is installed on a running system; this is a file tree (--root)."
-}
-
 // whyUnfit returns the summary and the detail with which a host is refused, or two empty texts.
 func (r Reconciler) whyUnfit(w *port.World) (summary, detail string) {
 	if !w.Host.Booted {
-		return "Needs a live host", r.WhyNoTree()
+		return "Needs a live host", whyNoTree
 	}
 	_, err := libdnf.Interpreter(w)
 	switch usesRPM := rpm.Manages(w.Host); {
@@ -125,7 +120,7 @@ func addNote(w *port.World, note string) {
 	}
 }
 
-// Expand implements port.Expander. A pattern matches the installed packages, and also those that the scroll has removed,
+// Expand is a part of the port.ResourceType. A pattern matches the installed packages, and also those that the scroll has removed,
 // which would otherwise come back.
 func (r Reconciler) Expand(ctx context.Context, w *port.World, g *scrolls.Glyph, applied []*scrolls.Glyph) ([]scrolls.Attrs, bool, error) {
 	wildcard := argumentsOf(g.Attrs).name
@@ -156,3 +151,6 @@ func (r Reconciler) Expand(ctx context.Context, w *port.World, g *scrolls.Glyph,
 	}
 	return all, true, nil
 }
+
+// MakerOf implements port.PackageManager. golem does not record the accounts that an RPM creates.
+func (Reconciler) MakerOf(*port.World, string) (string, error) { return "", nil }

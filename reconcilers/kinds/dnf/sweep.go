@@ -12,7 +12,7 @@ import (
 	"golem/state"
 )
 
-// Sweep implements port.Reconciler. A removal takes its dependencies along by itself. So Sweep asks dnf only if a package
+// Sweep is a part of the port.ResourceType. A removal takes its dependencies along by itself. So Sweep asks dnf only if a package
 // had to stay for another one, which is gone now or never came.
 func (Reconciler) Sweep(ctx context.Context, w *port.World) ([]*port.Turn, error) {
 	all, err := readOriginals(w)
@@ -62,7 +62,7 @@ func sweepTurn(name string, now, to versions) *port.Turn {
 	return out
 }
 
-// TellByProduct implements port.ByProductTeller.
+// TellByProduct is a part of the port.ResourceType.
 func (Reconciler) TellByProduct(out *port.Turn) *port.ByProduct {
 	t, ok := out.Work.(*turn)
 	if !ok || t.now.same(t.to) {

@@ -15,12 +15,6 @@ import (
 // Reconciler implements port.Reconciler for RPMs.
 type Reconciler struct{}
 
-// Sort implements port.Reconciler.
-func (Reconciler) Sort() string { return Sort }
-
-// Kinds implements port.Reconciler.
-func (Reconciler) Kinds() []*port.Kind { return []*port.Kind{&Kind} }
-
 // A record is a glyph's package in the journal's Found and After. No undo reads it; see original.
 type record struct {
 	Package string `json:"package,omitempty"`
@@ -37,7 +31,7 @@ func recordOf(v versions) (r record) {
 	return r
 }
 
-// TellFound implements port.Teller.
+// TellFound is a part of the port.ResourceType.
 func (Reconciler) TellFound(found json.RawMessage) string {
 	var r record
 	switch {
@@ -183,11 +177,11 @@ func (t *turn) earlierVersion(w *port.World, name string) (string, error) {
 }
 
 // Prepare implements port.Reconciler. It plans t again, because earlier transactions of the plan may change its package.
-func (Reconciler) Prepare(w *port.World, out *port.Turn) error {
+func (Reconciler) Prepare(ctx context.Context, w *port.World, out *port.Turn) error {
 	if w.Applying || out.Step == nil || out.ByProduct() {
 		return nil
 	}
-	v, err := look(context.Background(), w)
+	v, err := look(ctx, w)
 	if err != nil {
 		return err
 	}

@@ -128,16 +128,16 @@ func (u *undoer) importKeys() error {
 	return nil
 }
 
-// Stays implements port.Stayer.
+// Stays is a part of the port.ResourceType.
 func (Reconciler) Stays(s *state.Step, _ bool) string { return s.Stays }
 
 // Foresee implements port.Reconciler.
-func (Reconciler) Foresee(w *port.World, s *state.Step) error {
+func (Reconciler) Foresee(ctx context.Context, w *port.World, s *state.Step) error {
 	tx, err := transactionOf(s)
 	if err != nil || tx.isEmpty() || !w.Host.Booted {
 		return err
 	}
-	v, err := look(context.Background(), w)
+	v, err := look(ctx, w)
 	if err != nil {
 		return err
 	}
@@ -154,8 +154,8 @@ func (Reconciler) Foresee(w *port.World, s *state.Step) error {
 	return nil
 }
 
-// ReadBack implements readback.Reader.
-func (Reconciler) ReadBack(ctx context.Context, w *port.World, r *readback.Reading) error {
+// ReadBack implements port.Reconciler.
+func (Reconciler) ReadBack(ctx context.Context, w *port.World, r *port.Reading) error {
 	tx, err := transactionOf(r.Step)
 	if err != nil || len(tx.results()) == 0 {
 		return err
@@ -165,7 +165,7 @@ func (Reconciler) ReadBack(ctx context.Context, w *port.World, r *readback.Readi
 		return err
 	}
 	for _, c := range tx.Changes {
-		from, to := readback.Sides(r, c.From.Packages, c.To)
+		from, to := port.Sides(r, c.From.Packages, c.To)
 		switch now := v.installed.packages[c.Name]; {
 		case now.same(to) || !now.same(from):
 		case len(now) == 0:

@@ -12,7 +12,7 @@ import (
 	"golem/scrolls"
 )
 
-// Adopt implements port.Adopter.
+// Adopt is a part of the port.ResourceType.
 func (Reconciler) Adopt(ctx context.Context, w *port.World, kind, id string) (scrolls.Attrs, error) {
 	look := map[string]func(context.Context, *port.World, string) (scrolls.Attrs, error){
 		"file": adoptFile, "directory": adoptDirectory, "link": adoptLink, "line": adoptLine, "region": adoptRegion, "entry": adoptEntry,

@@ -10,7 +10,7 @@ import (
 	"golem/state"
 )
 
-// Rank implements port.Ranker: a directory that contains a user's home is cleaned up after that user is removed.
+// Rank is a part of the port.ResourceType: a directory that contains a user's home is cleaned up after that user is removed.
 func (Reconciler) Rank(t *port.Turn, cleanup []*port.Turn) int {
 	if slices.ContainsFunc(cleanup, func(o *port.Turn) bool {
 		home := port.Homes().MadeHomeBefore(o)
@@ -35,7 +35,7 @@ func titleOf(t *port.Turn) string {
 	return "Parent directories golem created"
 }
 
-// TellByProduct implements port.ByProductTeller. It describes for the plan whether an automatically created parent
+// TellByProduct is a part of the port.ResourceType. It describes for the plan whether an automatically created parent
 // directory is removed, kept, or given another owner.
 func (Reconciler) TellByProduct(t *port.Turn) *port.ByProduct {
 	if left, ok := t.Work.(stays); ok {
@@ -52,7 +52,7 @@ func (Reconciler) TellByProduct(t *port.Turn) *port.ByProduct {
 	return product
 }
 
-// ShowFound implements port.FoundRedactor. It returns the path's state from before golem, without size, hash and link
+// ShowFound is a part of the port.ResourceType. It returns the path's state from before golem, without size, hash and link
 // target if a glyph on the path is sensitive.
 func (Reconciler) ShowFound(rec *state.Record) json.RawMessage {
 	var n host.Node
@@ -63,7 +63,7 @@ func (Reconciler) ShowFound(rec *state.Record) json.RawMessage {
 	return host.Encode(n)
 }
 
-// TellFound implements port.Teller. It describes the path's state from before golem, like "a link → /etc/motd".
+// TellFound is a part of the port.ResourceType. It describes the path's state from before golem, like "a link → /etc/motd".
 func (Reconciler) TellFound(found json.RawMessage) string {
 	var n host.Node
 	if json.Unmarshal(found, &n) != nil {

@@ -23,7 +23,7 @@ import (
 
 func TestConformance(t *testing.T) {
 	laws.Run(t, laws.Subject{
-		Reconciler: Reconciler{},
+		Type: Type(),
 		Samples: map[string]func(t *rapid.T) scrolls.Attrs{
 			"file": func(t *rapid.T) scrolls.Attrs {
 				if rapid.IntRange(0, 3).Draw(t, "absent") == 0 {
@@ -71,7 +71,7 @@ func TestConformance(t *testing.T) {
 	})
 }
 
-// drift changes golem's own part of a path. internal/enginetest has many more changes of edits.
+// drift changes golem's own part of a path. enginetest has many more changes of edits.
 func drift(b *laws.Bench) string {
 	const byHand = "by hand"
 	a := b.Glyph.Attrs

@@ -3,7 +3,7 @@
 //
 // Each path has one record in the journal, called its surface. The glyphs on a path are layers, from any leaf and any
 // scroll: at most one base layer (a whole file, directory or link) or one metadata layer ("part": only a file's mode
-// and owner), and any number of edits. Package internal/edit implements an edit as two pure functions: Put applies it
+// and owner), and any number of edits. Package edit implements an edit as two pure functions: Put applies it
 // to a file's content, and Peel undoes it.
 //
 // docs/file-and-service.md follows one file through this package.
@@ -48,5 +48,5 @@
 // # Tests
 //
 // parts_test.go keeps the parts apart, and observe_test.go, build_test.go and describe_test.go test each.
-// In internal/enginetest, law_compose_test.go, law_repair_test.go and law_test.go have the property tests of whole turns.
+// In enginetest, law_compose_test.go, law_repair_test.go and law_test.go have the property tests of whole turns.
 package file

@@ -14,7 +14,7 @@ const (
 	maxBatchBytes = 64 << 20
 )
 
-// Batch implements port.Reconciler. It returns how many of the first changes can be applied together. It stops at a path
+// Batch is a part of the port.ResourceType. It returns how many of the first changes can be applied together. It stops at a path
 // above or beneath an earlier path, except that /a/b may follow a directory /a that is created or kept.
 func (Reconciler) Batch(turns []*port.Turn) int {
 	nothing := &replace.Replacement{From: host.Nothing(), To: host.Nothing()}
@@ -51,9 +51,6 @@ func (Reconciler) Batch(turns []*port.Turn) int {
 func staysDir(s *replace.Replacement) bool {
 	return s.To.Type == host.Dir && (s.From.Type == host.Dir || s.From.Type == host.Absent)
 }
-
-// PlanBatch implements port.Reconciler. It does nothing, because Prepare has handled all dependencies between paths.
-func (Reconciler) PlanBatch(context.Context, *port.World, []*port.Turn) error { return nil }
 
 // Capture implements port.Reconciler. It saves the content that an undo will need in the journal, before any path changes.
 func (Reconciler) Capture(_ context.Context, w *port.World, store port.Store, turns []*port.Turn) error {

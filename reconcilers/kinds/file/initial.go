@@ -71,5 +71,5 @@ func (e *unedit) markEdited(left host.Node) {
 	}
 }
 
-// Stays implements port.Stayer. It returns why a rollback left a file or directory in place, or "".
+// Stays is a part of the port.ResourceType. It returns why a rollback left a file or directory in place, or "".
 func (Reconciler) Stays(s *state.Step, _ bool) string { return s.Stays }

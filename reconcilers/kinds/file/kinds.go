@@ -9,7 +9,7 @@ import (
 	"golem/state"
 )
 
-// The kinds that edit a file which others edit, too. Package internal/edit defines them.
+// The kinds that edit a file which others edit, too. Package edit defines them.
 var (
 	LineKind   = edit.LineKind
 	RegionKind = edit.RegionKind

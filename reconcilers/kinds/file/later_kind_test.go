@@ -40,7 +40,7 @@ func TestAnEditOfAnUnknownKindIsLeftAlone(t *testing.T) {
 		}
 		turn, err := Reconciler{}.Turn(context.Background(), w, r)
 		must(err)
-		must(Reconciler{}.Prepare(w, turn))
+		must(Reconciler{}.Prepare(context.Background(), w, turn))
 		must(Reconciler{}.Capture(context.Background(), w, store, []*port.Turn{turn}))
 		_, err = Reconciler{}.Enact(context.Background(), w, store, []*port.Turn{turn})
 		must(err)

@@ -14,8 +14,8 @@ import (
 
 // Prepare implements port.Reconciler. It finds the parent directories to create, and obstacles that would make the
 // change fail halfway.
-func (s Reconciler) Prepare(w *port.World, t *port.Turn) error {
-	if err := s.replanIfStale(w, t); err != nil || t.Step == nil {
+func (s Reconciler) Prepare(ctx context.Context, w *port.World, t *port.Turn) error {
+	if err := s.replanIfStale(ctx, w, t); err != nil || t.Step == nil {
 		return err
 	}
 	if err := awaitFile(w, t); err != nil {
@@ -71,14 +71,14 @@ func (s Reconciler) Prepare(w *port.World, t *port.Turn) error {
 }
 
 // replanIfStale plans t again if its path, or the package or user that created the path, changes earlier in the run.
-func (s Reconciler) replanIfStale(w *port.World, t *port.Turn) error {
+func (s Reconciler) replanIfStale(ctx context.Context, w *port.World, t *port.Turn) error {
 	if t.BroughtBy != "" {
 		there, err := place.BringerThere(w, t.BroughtBy)
 		if err != nil {
 			return err
 		}
 		if there != t.BringerThere { // the package is installed or removed earlier in the run
-			again, err := s.Turn(context.Background(), w, t.Request)
+			again, err := s.Turn(ctx, w, t.Request)
 			if err != nil {
 				return err
 			}
@@ -96,7 +96,7 @@ func (s Reconciler) replanIfStale(w *port.World, t *port.Turn) error {
 		// Earlier in the run, the path is created as a parent directory, or a directory that contains it is purged.
 		r := t.Request
 		r.Foreseen = n
-		again, err := s.Turn(context.Background(), w, r)
+		again, err := s.Turn(ctx, w, r)
 		if err != nil {
 			return err
 		}

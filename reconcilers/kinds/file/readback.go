@@ -4,11 +4,10 @@ import (
 	"context"
 
 	"golem/reconcilers/port"
-	"golem/reconcilers/port/readback"
 )
 
-// ReadBack implements readback.Reader.
-func (Reconciler) ReadBack(_ context.Context, _ *port.World, r *readback.Reading) error {
+// ReadBack implements port.Reconciler.
+func (Reconciler) ReadBack(_ context.Context, _ *port.World, r *port.Reading) error {
 	if r.Turn != nil {
 		r.Path(r.Step.Resource, r.Turn.Replacement.From, r.Turn.Replacement.To)
 		return nil

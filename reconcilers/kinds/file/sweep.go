@@ -11,9 +11,9 @@ import (
 	"golem/state"
 )
 
-// Sweep implements port.Reconciler. It plans the removal of unneeded parent directories that golem created, deepest
+// Sweep is a part of the port.ResourceType. It plans the removal of unneeded parent directories that golem created, deepest
 // first. Directories that golem did not create are only dropped from the journal.
-func (Reconciler) Sweep(_ context.Context, w *port.World) ([]*port.Turn, error) {
+func (Reconciler) Sweep(ctx context.Context, w *port.World) ([]*port.Turn, error) {
 	var turns []*port.Turn
 	var forget []string
 	for _, entry := range w.Ledger {
@@ -34,7 +34,7 @@ func (Reconciler) Sweep(_ context.Context, w *port.World) ([]*port.Turn, error) 
 			}
 			continue
 		}
-		made, err := madeAfterAll(w, body)
+		made, err := madeAfterAll(ctx, w, body)
 		if err != nil {
 			return nil, err
 		}
@@ -82,11 +82,11 @@ func forgetDirs(w *port.World, dirs []string) (*port.Turn, error) {
 
 // madeAfterAll reports whether a directory exists only because of golem. Either golem created it, or it is left over
 // from a package that golem installed and that is now removed.
-func madeAfterAll(w *port.World, body port.LedgerBody) (bool, error) {
+func madeAfterAll(ctx context.Context, w *port.World, body port.LedgerBody) (bool, error) {
 	if body.Made || body.BroughtBy == "" {
 		return body.Made, nil
 	}
-	there, err := port.HasPackage(context.Background(), w, body.BroughtBy)
+	there, err := port.HasPackage(ctx, w, body.BroughtBy)
 	return !there, err
 }
 
@@ -214,8 +214,8 @@ func stay(t *port.Turn, reason string) {
 	}
 }
 
-// There implements port.Lasting. It reports whether a parent directory that golem created still exists.
-func (Reconciler) There(w *port.World, made *state.Entry) (bool, error) {
+// There is a part of the port.ResourceType. It reports whether a parent directory that golem created still exists.
+func (Reconciler) There(ctx context.Context, w *port.World, made *state.Entry) (bool, error) {
 	var body port.LedgerBody
 	if err := json.Unmarshal(made.Body, &body); err != nil || !body.Made {
 		return false, err // golem did not create the directory

@@ -10,25 +10,26 @@ import (
 	"golem/scrolls"
 )
 
-var (
-	_ = port.DeclareTraits(traitsOf(&FileKind, port.PathTraits{Change: port.WritesFile}, port.AppliesInTest))
-	_ = port.DeclareTraits(traitsOf(&DirectoryKind, port.PathTraits{Change: port.ChangesOtherwise, ReachesDown: coversContents}, port.AppliesInTest))
-	_ = port.DeclareTraits(traitsOf(&LinkKind, port.PathTraits{Change: port.WritesLink}, port.AppliesInTest))
-	_ = port.DeclareTraits(traitsOf(&LineKind, port.PathTraits{Change: port.EditsFile}, port.AppliesInTest))
-	_ = port.DeclareTraits(traitsOf(&RegionKind, port.PathTraits{Change: port.EditsFile}, port.AppliesInTest))
-	_ = port.DeclareTraits(traitsOf(&EntryKind, port.PathTraits{Change: port.EditsFile}, port.AppliesInTest))
-	_ = port.DeclareTraits(traitsOf(&FstabKind, port.PathTraits{Change: port.ChangesOtherwise, File: host.Fstab}, port.NeedsKernel))
-)
-
-// traitsOf adds the decisions that all kinds of this package share.
-func traitsOf(kind *port.Kind, path port.PathTraits, inTest port.TestTreatment) port.Traits {
-	return port.Traits{
-		Kind:   kind,
+// withTraits gives one of this package's kinds its traits. The kinds cannot state those themselves, because claimOf refers to them.
+func withTraits(kind *port.Kind, path port.PathTraits, inTest port.TestTreatment) *port.Kind {
+	kind.Traits = port.Traits{
 		Boot:   port.BootRule{Tree: port.Works, NotBooted: port.Works},
 		Claims: port.Claims{Resource: claimOf},
 		Path:   path,
 		InTest: inTest,
 	}
+	return kind
+}
+
+// declarable lists the kinds that a scroll can write.
+var declarable = []*port.Kind{
+	withTraits(&FileKind, port.PathTraits{Change: port.WritesFile}, port.AppliesInTest),
+	withTraits(&DirectoryKind, port.PathTraits{Change: port.ChangesOtherwise, ReachesDown: coversContents}, port.AppliesInTest),
+	withTraits(&LinkKind, port.PathTraits{Change: port.WritesLink}, port.AppliesInTest),
+	withTraits(&LineKind, port.PathTraits{Change: port.EditsFile}, port.AppliesInTest),
+	withTraits(&RegionKind, port.PathTraits{Change: port.EditsFile}, port.AppliesInTest),
+	withTraits(&EntryKind, port.PathTraits{Change: port.EditsFile}, port.AppliesInTest),
+	withTraits(&FstabKind, port.PathTraits{Change: port.ChangesOtherwise, File: host.Fstab}, port.NeedsKernel),
 }
 
 // coversContents reports whether a directory's glyph manages or removes the contents of that directory.

@@ -13,15 +13,6 @@ import (
 // A Reconciler manages files, directories, links and edits of files. Its zero value is ready for use.
 type Reconciler struct{}
 
-// Sort implements port.Reconciler.
-func (Reconciler) Sort() string { return port.PathSort }
-
-// Kinds implements port.Reconciler.
-func (Reconciler) Kinds() []*port.Kind { return kinds }
-
-// Shares implements port.Sharer. It marks that several glyphs may manage one path, like a file and lines in it.
-func (Reconciler) Shares() {}
-
 // A turn plans one change to one path. It runs the observer, the builder and the describer, and makes a step of their results.
 type turn struct {
 	*port.Turn

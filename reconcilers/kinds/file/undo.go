@@ -130,7 +130,7 @@ func remakeParents(w *port.World, s *state.Step) func(string, host.Node) host.No
 }
 
 // Foresee implements port.Reconciler. It records in w how undoing s would change the path, without touching the host.
-func (Reconciler) Foresee(w *port.World, s *state.Step) error {
+func (Reconciler) Foresee(ctx context.Context, w *port.World, s *state.Step) error {
 	before, exp, err := readStep(s)
 	if err != nil {
 		return err

@@ -8,10 +8,9 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
-	"golem/state"
 )
 
-// Verify implements port.Verifier. The content needs no check, because a rename is atomic. But some file systems
+// Verify is a part of the port.ResourceType. The content needs no check, because a rename is atomic. But some file systems
 // silently ignore chmod and chown. They do so for every file, so Verify checks one file per directory, mode and owner.
 func (Reconciler) Verify(_ context.Context, w *port.World, turns []*port.Turn) (failed int, err error) {
 	type sample struct {
@@ -62,7 +61,3 @@ func verifyMeta(w *port.World, t *port.Turn) error {
 	}
 	return &port.MismatchError{Subject: host.Quoted(t.Resource), Difference: difference}
 }
-
-// VerifyUndo implements port.Verifier. It checks nothing, because an undo restores a state that the file system has
-// held before.
-func (Reconciler) VerifyUndo(context.Context, *port.World, *state.Step) error { return nil }

@@ -51,13 +51,6 @@ type checkouts struct{ single.NoPreload }
 
 func (checkouts) Name(g *scrolls.Glyph) string { return argumentsOf(g.Attrs).path }
 
-// NamesPaths implements single.PathNamer.
-func (checkouts) NamesPaths() {}
-
-func (checkouts) WhyNoTree() string {
-	return "golem runs git on a running system; this is a file tree."
-}
-
 func (checkouts) Look(ctx context.Context, w *port.World, path string) (Checkout, error) {
 	n, err := w.Look(path)
 	if err != nil || n.Type == host.Absent {
@@ -333,7 +326,7 @@ func (c checkouts) Adopt(ctx context.Context, w *port.World, path string) (scrol
 	return a, nil
 }
 
-// InFile implements port.FileAdopter: a directory may be a checkout.
+// InFile is a part of the port.ResourceType: a directory may be a checkout.
 func (c checkouts) InFile(ctx context.Context, w *port.World, path string) []string {
 	if dot, err := w.Look(path + "/.git"); err != nil || dot.Type == host.Absent {
 		return nil

@@ -18,7 +18,7 @@ import (
 
 func TestConformance(t *testing.T) {
 	laws.Run(t, laws.Subject{
-		Reconciler: Reconciler, Sweepers: []port.Reconciler{file.Reconciler{}}, Lost: []string{"/srv/app"}, InMemory: true,
+		Type: Type(), Sweepers: []*port.ResourceType{file.Type()}, Lost: []string{"/srv/app"}, InMemory: true,
 		ToolState: []string{"/srv/app/.git/HEAD"},
 		Drift: func(b *laws.Bench) string {
 			switch {

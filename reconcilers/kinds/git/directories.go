@@ -62,7 +62,7 @@ func runnerFor(ctx context.Context, w *port.World, g *scrolls.Glyph, path string
 }
 
 // foreseeDirectory lets a later directory glyph plan on the directory that a clone leaves.
-func foreseeDirectory(w *port.World, c single.Change[Checkout]) error {
+func foreseeDirectory(ctx context.Context, w *port.World, c single.Change[Checkout]) error {
 	if w.Applying || c.Glyph == nil || directoryAt(w, c.Resource) == nil {
 		return nil
 	}
@@ -70,7 +70,7 @@ func foreseeDirectory(w *port.World, c single.Change[Checkout]) error {
 	if _, isPlanned := w.Planned(c.Resource); err != nil || isPlanned {
 		return err
 	}
-	r, err := runnerFor(context.Background(), w, c.Glyph, c.Resource)
+	r, err := runnerFor(ctx, w, c.Glyph, c.Resource)
 	if err != nil {
 		return nil //nolint:nilerr // this run creates the glyph's user, or Want has reported the error
 	}

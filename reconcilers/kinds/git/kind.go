@@ -58,6 +58,7 @@ var Kind = port.Kind{
 		Identity: func(a scrolls.Attrs) []string { return []string{argumentsOf(a).path} },
 		Check:    check,
 	},
+	Traits: traits,
 }
 
 // arguments holds the arguments of a git glyph. Kind documents them.

@@ -22,13 +22,12 @@ func stays(cause string) target { return target{Forget: true, Reason: "it stays,
 
 // Settle adjusts the plan of a checkout that will have local changes after the steps planned so far. It refuses a switch
 // of commits that would lose them. If the glyph has left the scroll, it leaves such a checkout in place.
-func (checkouts) Settle(w *port.World, v view, t target, _ *target) (target, error) {
+func (checkouts) Settle(ctx context.Context, w *port.World, v view, t target, _ *target) (target, error) {
 	goes := len(v.Set) == 0
 	sameHead := v.Now.Commit == t.To.Commit && v.Now.Branch == t.To.Branch
 	if t.Forget || !v.Now.observed || isSameRepository(v.Now, t.To) {
 		return t, nil
 	}
-	ctx := context.Background()
 	r, err := ownerOf(ctx, w, v.Resource)
 	if err != nil {
 		return t, unreadable(v.Resource, err)
@@ -176,7 +175,7 @@ func (r runner) inTheWay(from, to string, files []string) *blockedError {
 
 // Prepare plans the missing parent directories of a new checkout. For a removal, it makes the rest of the plan see the
 // files as deleted.
-func (checkouts) Prepare(w *port.World, t *port.Turn, c single.Change[Checkout]) error {
+func (checkouts) Prepare(ctx context.Context, w *port.World, t *port.Turn, c single.Change[Checkout]) error {
 	k, ok := t.Work.(*single.Work[Checkout])
 	isSurelyRemoved := ok && !c.To.is() && !k.Target.Unsure
 	if isSurelyRemoved && !w.Applying {
@@ -194,7 +193,7 @@ func (checkouts) Prepare(w *port.World, t *port.Turn, c single.Change[Checkout])
 	if err := place.CheckWritable(w, t); err != nil {
 		return err
 	}
-	return foreseeDirectory(w, c)
+	return foreseeDirectory(ctx, w, c)
 }
 
 func foreseeRemoval(w *port.World, c single.Change[Checkout]) error {

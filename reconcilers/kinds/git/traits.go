@@ -9,13 +9,12 @@ import (
 	"golem/state"
 )
 
-var _ = port.DeclareTraits(port.Traits{
-	Kind:   &Kind,
+var traits = port.Traits{
 	Boot:   port.BootRule{Tree: port.Refuses, NotBooted: port.Works},
 	Claims: port.Claims{Files: trackedPaths},
 	Path:   port.PathTraits{Change: port.WritesTree},
 	InTest: port.AppliesInTest,
-})
+}
 
 func trackedPaths(ctx context.Context, h *host.Host, r *state.Record, _ state.Layer) (claims.Set, error) {
 	return claims.OfCheckout(ctx, h, r.Resource), nil

@@ -15,7 +15,7 @@ import (
 // TestConformance checks the laws of package laws with random names, on random hosts.
 func TestConformance(t *testing.T) {
 	laws.Run(t, laws.Subject{
-		Reconciler: Reconciler,
+		Type: Type(),
 		Samples: map[string]func(t *rapid.T) scrolls.Attrs{
 			"hostname": func(t *rapid.T) scrolls.Attrs {
 				return scrolls.Attrs{"name": rapid.SampledFrom([]string{"old", "web1", "web1.example.org"}).Draw(t, "name")}

@@ -148,7 +148,7 @@ func target(effect port.Effect, now, to State) single.Target[State] {
 }
 
 // Prepare checks that the file can be written, so that the plan fails rather than the apply.
-func (names) Prepare(w *port.World, t *port.Turn, c single.Change[State]) error {
+func (names) Prepare(ctx context.Context, w *port.World, t *port.Turn, c single.Change[State]) error {
 	return ownfile.Change{Path: file, From: c.From.File, To: c.To.File, Left: c.Left.File}.Prepare(w, t)
 }
 

@@ -3,7 +3,7 @@
 //
 // It is the smallest kind, and the model for new ones (see "A new kind" in CONTRIBUTING.md). kind.go defines and validates
 // the arguments. hostname.go implements single.Resource, and package single derives the plan, the journal's steps and the
-// undo from that. traits.go has the decisions that the engine asks of every kind, hooks.go lists the optional interfaces, and
+// undo from that. traits.go has the decisions that the engine asks of every kind, type.go makes the resource type, and
 // conformance_test.go runs the laws of package laws.
 package hostname
 
@@ -19,7 +19,7 @@ import (
 var Kind = port.Kind{
 	Sort:   "hostname", // the resource type in the journal
 	Traced: true,       // all reads use host.Host, which records them to speed up the next plan
-	Writes: func(*scrolls.Glyph) []string { return []string{file} },
+	Writes: writtenFiles,
 	Kind: scrolls.Kind{
 		Name: "hostname", Version: 1, LabelAttr: "name",
 		Doc: "The host's name: the name in `/etc/hostname`, which it boots with, and the name that it has now. A host has one, so " +
@@ -35,6 +35,7 @@ var Kind = port.Kind{
 		Facts:    facts,
 		Check:    check,
 	},
+	Traits: traits,
 }
 
 // arguments holds a glyph's arguments. Only argumentsOf reads them by name, so a typo elsewhere fails to compile.

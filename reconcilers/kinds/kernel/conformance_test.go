@@ -39,7 +39,7 @@ func noPrograms(host.Command) (fake.Answer, bool, error) { return fake.Answer{},
 
 func TestParameterConformance(t *testing.T) {
 	laws.Run(t, laws.Subject{
-		Reconciler: ParameterReconciler, Sweepers: []port.Reconciler{file.Reconciler{}}, Lost: []string{"/etc/sysctl.d"}, InMemory: true,
+		Type: ParameterType(), Sweepers: []*port.ResourceType{file.Type()}, Lost: []string{"/etc/sysctl.d"}, InMemory: true,
 		Drift: func(b *laws.Bench) string {
 			if b.OneOf("the kernel", "the file") == "the kernel" {
 				write(b, "/proc/sys/vm/swappiness", "33\n")
@@ -70,7 +70,7 @@ func TestParameterConformance(t *testing.T) {
 
 func TestModuleConformance(t *testing.T) {
 	laws.Run(t, laws.Subject{
-		Reconciler: ModuleReconciler, Sweepers: []port.Reconciler{file.Reconciler{}}, Lost: []string{"/etc/modules-load.d"}, InMemory: true,
+		Type: ModuleType(), Sweepers: []*port.ResourceType{file.Type()}, Lost: []string{"/etc/modules-load.d"}, InMemory: true,
 		Drift: func(b *laws.Bench) string {
 			if b.OneOf("the kernel", "the file") == "the kernel" {
 				b.EditByHand("/proc/modules", "bridge 1 1 br_netfilter, Live 0x0\nbr_netfilter 1 0 - Live 0x0\n", "bridge 1 0 - Live 0x0\n")

@@ -26,8 +26,8 @@ const parameterSort, moduleSort = "sysctl", "kernel_module"
 // ParameterKind defines the scroll's `sysctl` block, which sets a kernel parameter now and at boot.
 var ParameterKind = port.Kind{
 	Sort:   parameterSort,
-	Writes: func(g *scrolls.Glyph) []string { return filesOf(nameOf(g.Attrs)) },
-	Keeps:  func(g *scrolls.Glyph) []string { return filesOf(nameOf(g.Attrs)) },
+	Writes: filesOfParameter,
+	Keeps:  filesOfParameter,
 	Kind: scrolls.Kind{
 		Name: "sysctl", Version: 1, LabelAttr: "name",
 		Doc: "A parameter of the kernel: its value now, and at boot. golem sets the value in `/proc/sys`, and writes a file of " +
@@ -42,6 +42,7 @@ var ParameterKind = port.Kind{
 		Check:     checkParameter,
 		Canonical: func(a scrolls.Attrs) scrolls.Attrs { return scrolls.Attrs{"name": nameOf(a), "value": valueOf(a)} },
 	},
+	Traits: parameterTraits,
 }
 
 // parameterArguments are the arguments of a sysctl glyph, as written. nameOf and valueOf normalize them.
@@ -56,8 +57,8 @@ func filesOf(name string) []string { return []string{parameterFile(name), lateFi
 // ModuleKind defines the scroll's `kernel_module` block, which loads a module now and at boot.
 var ModuleKind = port.Kind{
 	Sort:   moduleSort,
-	Writes: func(g *scrolls.Glyph) []string { return []string{moduleFile(moduleOf(g.Attrs))} },
-	Keeps:  func(g *scrolls.Glyph) []string { return []string{moduleFile(moduleOf(g.Attrs))} },
+	Writes: filesOfModule,
+	Keeps:  filesOfModule,
 	Kind: scrolls.Kind{
 		Name: "kernel_module", Version: 1, LabelAttr: "name",
 		Doc: "A module of the kernel that is loaded: now, and at boot. golem loads the module with `modprobe`, and writes a file " +
@@ -71,6 +72,7 @@ var ModuleKind = port.Kind{
 		Check:     checkModule,
 		Canonical: func(a scrolls.Attrs) scrolls.Attrs { return scrolls.Attrs{"name": moduleOf(a)} },
 	},
+	Traits: moduleTraits,
 }
 
 // moduleArguments are the arguments of a kernel_module glyph, as written. moduleOf normalizes the name.

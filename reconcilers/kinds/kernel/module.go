@@ -149,7 +149,7 @@ const notAtBoot = "not loaded at boot any more"
 
 // Prepare refuses a module that the kernel lacks, unless a package of this run may provide it. It records which modules
 // modprobe will load.
-func (modules) Prepare(w *port.World, t *port.Turn, c single.Change[Module]) error {
+func (modules) Prepare(ctx context.Context, w *port.World, t *port.Turn, c single.Change[Module]) error {
 	loadsModule := c.To.Loaded && !c.From.Loaded && !c.Reverse
 	if work, ok := t.Work.(*single.Work[Module]); ok && loadsModule {
 		brings, err := needs(w, c.Resource)

@@ -231,7 +231,7 @@ func fileChanges(c single.Change[Parameter]) []ownfile.Change {
 }
 
 // Prepare refuses a parameter that the kernel lacks, unless a module that this run loads may add it.
-func (parameters) Prepare(w *port.World, t *port.Turn, c single.Change[Parameter]) error {
+func (parameters) Prepare(ctx context.Context, w *port.World, t *port.Turn, c single.Change[Parameter]) error {
 	isMissing := c.To.There && !c.From.There && !c.Reverse
 	if isMissing && (w.Applying || !loadsModules(w)) {
 		if _, there, err := read(w, procSys+sysctl.Exchanged(c.Resource)); err != nil || !there {

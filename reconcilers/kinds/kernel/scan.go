@@ -9,7 +9,7 @@ import (
 	"golem/reconcilers/system/sysctl"
 )
 
-// InFile implements port.FileAdopter: the parameters that a file of sysctl.d sets, if golem can declare all of them.
+// InFile is a part of the port.ResourceType: the parameters that a file of sysctl.d sets, if golem can declare all of them.
 func (p parameters) InFile(ctx context.Context, w *port.World, file string) []string {
 	return inFile(w, file, "sysctl.d", func(line string) (string, bool) {
 		name, _, _ := strings.Cut(line, "=")
@@ -19,7 +19,7 @@ func (p parameters) InFile(ctx context.Context, w *port.World, file string) []st
 	})
 }
 
-// InFile implements port.FileAdopter: the modules that a file of modules-load.d loads, if golem can declare all of them.
+// InFile is a part of the port.ResourceType: the modules that a file of modules-load.d loads, if golem can declare all of them.
 func (m modules) InFile(ctx context.Context, w *port.World, file string) []string {
 	return inFile(w, file, "modules-load.d", func(line string) (string, bool) {
 		_, err := m.Adopt(ctx, w, line)

@@ -3,23 +3,22 @@ package kernel
 import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/scrolls"
 )
 
-var _ = port.DeclareTraits(port.Traits{
-	Kind:   &ParameterKind,
+var parameterTraits = port.Traits{
 	Boot:   port.BootRule{Tree: port.WritesFiles, NotBooted: port.WritesFiles},
-	Claims: port.Claims{Writes: ParameterKind.Writes},
+	Claims: port.Claims{Writes: filesOfParameter},
 	Path:   port.PathTraits{Change: port.NoPath, Changed: port.CompareStates(filesInParameter)},
 	InTest: port.NeedsKernel,
-})
+}
 
-var _ = port.DeclareTraits(port.Traits{
-	Kind:   &ModuleKind,
+var moduleTraits = port.Traits{
 	Boot:   port.BootRule{Tree: port.WritesFiles, NotBooted: port.WritesFiles},
-	Claims: port.Claims{Writes: ModuleKind.Writes},
+	Claims: port.Claims{Writes: filesOfModule},
 	Path:   port.PathTraits{Change: port.NoPath, Changed: port.CompareStates(filesInModule)},
 	InTest: port.NeedsKernel,
-})
+}
 
 func filesInParameter(name string, p Parameter) map[string]host.Node {
 	return map[string]host.Node{parameterFile(name): p.Node, lateFile(name): p.late().Node}
@@ -28,3 +27,7 @@ func filesInParameter(name string, p Parameter) map[string]host.Node {
 func filesInModule(name string, m Module) map[string]host.Node {
 	return map[string]host.Node{moduleFile(name): m.Node}
 }
+
+func filesOfParameter(g *scrolls.Glyph) []string { return filesOf(nameOf(g.Attrs)) }
+
+func filesOfModule(g *scrolls.Glyph) []string { return []string{moduleFile(moduleOf(g.Attrs))} }

@@ -2,6 +2,7 @@ package kernel
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"strconv"
 	"strings"
@@ -92,9 +93,9 @@ func userOf(w *port.World, name string) (user string, sure bool) {
 	return "a program", true
 }
 
-// Settle implements single.Replanner. It cancels the unloading of a module that is still in use after the changes
+// Settle is one of single.Hooks. It cancels the unloading of a module that is still in use after the changes
 // planned before it, or that the approved plan leaves loaded.
-func (modules) Settle(w *port.World, v single.View[Module], t single.Target[Module], planned *single.Target[Module]) (single.Target[Module], error) {
+func (modules) Settle(ctx context.Context, w *port.World, v single.View[Module], t single.Target[Module], planned *single.Target[Module]) (single.Target[Module], error) {
 	if t.Forget || !v.Now.Loaded || t.To.Loaded {
 		return t, nil
 	}

@@ -14,7 +14,7 @@ import (
 
 func TestConformance(t *testing.T) {
 	laws.Run(t, laws.Subject{
-		Reconciler: Reconciler, InMemory: true, Lost: []string{pathOf("de_DE.UTF-8")},
+		Type: Type(), InMemory: true, Lost: []string{pathOf("de_DE.UTF-8")},
 		Drift: func(b *laws.Bench) string {
 			b.Must(os.RemoveAll(b.Root + pathOf("de_DE.UTF-8")))
 			return ""

@@ -40,6 +40,7 @@ var Kind = port.Kind{
 		Brings:    brings,
 		Canonical: func(a scrolls.Attrs) scrolls.Attrs { return port.Without(a, "default") },
 	},
+	Traits: traits,
 }
 
 // arguments are the arguments of a locale glyph.

@@ -95,7 +95,7 @@ func (locales) Undeclare(ctx context.Context, w *port.World, v single.View[Local
 
 // Prepare refuses a locale whose source file is missing, unless the run may provide it. For a removal, it
 // adds the backups to the plan.
-func (locales) Prepare(w *port.World, t *port.Turn, c single.Change[Locale]) error {
+func (locales) Prepare(ctx context.Context, w *port.World, t *port.Turn, c single.Change[Locale]) error {
 	if !c.To.There && w.Host.Booted {
 		return announceBackups(w, t)
 	}
@@ -193,7 +193,7 @@ func hasLine(w *port.World, file, line string) bool {
 	return strings.Contains("\n"+port.ReadOrEmpty(w.Host, file), "\n"+line+"\n")
 }
 
-// InFile implements port.FileAdopter: the locales that a file names, if golem can declare all of them.
+// InFile is a part of the port.ResourceType: the locales that a file names, if golem can declare all of them.
 func (l locales) InFile(ctx context.Context, w *port.World, file string) []string {
 	if file != generated && file != defaults {
 		return nil

@@ -47,7 +47,7 @@ func print(b *laws.Bench, kernel string) string {
 
 func TestMountConformance(t *testing.T) {
 	laws.Run(t, laws.Subject{
-		Reconciler: MountReconciler, Sweepers: []port.Reconciler{file.Reconciler{}}, Lose: []string{"umount", "/srv/data"}, InMemory: true,
+		Type: MountType(), Sweepers: []*port.ResourceType{file.Type()}, Lose: []string{"umount", "/srv/data"}, InMemory: true,
 		Drift: func(b *laws.Bench) string {
 			if b.OneOf("unmount", "remount") == "unmount" {
 				b.RunByHand("umount", "/srv/data")
@@ -91,7 +91,7 @@ func TestInvalidMountArgumentsAreRejected(t *testing.T) {
 
 func TestSwapConformance(t *testing.T) {
 	laws.Run(t, laws.Subject{
-		Reconciler: SwapReconciler, Sweepers: []port.Reconciler{file.Reconciler{}}, InMemory: true, Lose: []string{"swapoff", "/srv/swap"},
+		Type: SwapType(), Sweepers: []*port.ResourceType{file.Type()}, InMemory: true, Lose: []string{"swapoff", "/srv/swap"},
 		Drift: func(b *laws.Bench) string {
 			b.RunByHand("swapoff", "/srv/swap")
 			return ""
@@ -127,7 +127,7 @@ func TestSwapConformance(t *testing.T) {
 func TestAnUndoBacksUpAFileThatTookThePlaceOfSwapSpace(t *testing.T) {
 	t.Cleanup(steady.Cases(1, 1))
 	subject := laws.Subject{
-		Reconciler: SwapReconciler, InMemory: true,
+		Type: SwapType(), InMemory: true,
 		Samples: map[string]func(t *rapid.T) scrolls.Attrs{
 			"swap": func(*rapid.T) scrolls.Attrs { return scrolls.Attrs{"path": "/srv/swap", "size": "1M"} },
 		},

@@ -90,7 +90,7 @@ func settingsFor(c single.Change[Mount], typ string) settings {
 	return s
 }
 
-// Verify implements single.Verifier. A remount succeeds even if the file system ignores an option.
+// Verify is one of single.Hooks. A remount succeeds even if the file system ignores an option.
 func (mounts) Verify(ctx context.Context, w *port.World, c single.Change[Mount]) error {
 	now, err := mounts{}.Look(ctx, w, c.Resource)
 	mismatch := func(difference string) error {

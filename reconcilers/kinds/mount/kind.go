@@ -62,6 +62,7 @@ var MountKind = port.Kind{
 			return []scrolls.Brought{{Kind: file.FstabKind.Name, Attrs: a}}
 		},
 	},
+	Traits: mountTraits,
 }
 
 // mountArguments are the arguments of a mount glyph, or of the fstab glyph that it generates, without defaults.

@@ -38,9 +38,6 @@ func (sp spec) kind() string {
 
 func (mounts) Name(g *scrolls.Glyph) string { return mountArgumentsOf(g.Attrs).target }
 
-// NamesPaths implements single.PathNamer.
-func (mounts) NamesPaths() {}
-
 func (mounts) Look(_ context.Context, w *port.World, target string) (Mount, error) {
 	if !w.Host.IsUp() {
 		return Mount{}, nil

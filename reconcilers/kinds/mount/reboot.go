@@ -16,7 +16,7 @@ import (
 	"golem/state"
 )
 
-// AfterReboot implements port.RebootRecoverer. golem writes the line in /etc/fstab before it journals the mount, so the boot
+// AfterReboot is a part of the port.ResourceType. golem writes the line in /etc/fstab before it journals the mount, so the boot
 // after a power cut may have mounted the file system. When the line is undone, AfterReboot unmounts it, unless it is in use.
 func (mounts) AfterReboot(ctx context.Context, w *port.World, store port.Store, s *state.Step) error {
 	for _, part := range s.Glyphs {

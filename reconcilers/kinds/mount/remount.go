@@ -202,7 +202,7 @@ func (e *mounter) remount(now Mount, options []string) (settings, error) {
 	return have, err
 }
 
-// Stays implements single.Stayer. It names the options that an undo cannot revert, because golem does not know their opposite.
+// Stays is one of single.Hooks. It names the options that an undo cannot revert, because golem does not know their opposite.
 func (mounts) Stays(c single.Change[Mount], whole bool) string {
 	_, added := c.From.settings()
 	_, before := c.To.settings()

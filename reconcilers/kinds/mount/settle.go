@@ -1,6 +1,7 @@
 package mount
 
 import (
+	"context"
 	"fmt"
 	"path"
 	"slices"
@@ -16,9 +17,9 @@ import (
 	"golem/scrolls"
 )
 
-// Settle implements single.Replanner. It checks a mount's source, its directory and the processes that use it. These
+// Settle is one of single.Hooks. It checks a mount's source, its directory and the processes that use it. These
 // checks come late in planning, because earlier changes in the plan may affect all three.
-func (mounts) Settle(w *port.World, v single.View[Mount], t single.Target[Mount], _ *single.Target[Mount]) (single.Target[Mount], error) {
+func (mounts) Settle(ctx context.Context, w *port.World, v single.View[Mount], t single.Target[Mount], _ *single.Target[Mount]) (single.Target[Mount], error) {
 	defer w.Dirs.Close() // open directories would keep the file system in use
 	isUnchanged := t.To == v.Now || t.To.sameAs(v.Now)
 	if t.Forget || isUnchanged || isOnlyMountPoint(t.To) {
@@ -166,7 +167,7 @@ func hidden(w *port.World, target string) (string, error) {
 
 // Prepare records the directories that golem creates for a mount point. For an unmount, it warns about remaining uses, and
 // marks the files as gone for the rest of the plan.
-func (mounts) Prepare(w *port.World, t *port.Turn, c single.Change[Mount]) error {
+func (mounts) Prepare(ctx context.Context, w *port.World, t *port.Turn, c single.Change[Mount]) error {
 	if c.From.is() && !c.To.is() && !w.Applying {
 		uses.Warn(t, "The mount", uses.OfPaths(w, []string{c.Resource}, uses.Going{}))
 		return planBare(w, c.Resource)

@@ -65,6 +65,7 @@ var SwapKind = port.Kind{
 			return []scrolls.Brought{{Kind: file.FstabKind.Name, Attrs: tableOf(a)}}
 		},
 	},
+	Traits: swapTraits,
 }
 
 // swapArguments are the arguments of a swap glyph.
@@ -134,9 +135,6 @@ type Swap struct {
 type swaps struct{ single.NoPreload }
 
 func (swaps) Name(g *scrolls.Glyph) string { return swapArgumentsOf(g.Attrs).path }
-
-// NamesPaths implements single.PathNamer.
-func (swaps) NamesPaths() {}
 
 func (swaps) Look(_ context.Context, w *port.World, file string) (Swap, error) {
 	n, err := w.Look(file)
@@ -251,7 +249,7 @@ func (swaps) Undeclare(_ context.Context, w *port.World, v single.View[Swap]) (s
 
 // Prepare records the parent directories that golem creates for a swap file, and fails if the disk or the memory
 // is too small for the change.
-func (swaps) Prepare(w *port.World, t *port.Turn, c single.Change[Swap]) error {
+func (swaps) Prepare(ctx context.Context, w *port.World, t *port.Turn, c single.Change[Swap]) error {
 	if !w.Host.IsUp() {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package mount
 
 import (
+	"context"
 	"slices"
 
 	"golem/reconcilers/kit/single"
@@ -9,8 +10,8 @@ import (
 	"golem/scrolls"
 )
 
-// Settle implements single.Replanner. Swap space that holds pages is removed only after the scroll's new swap space is in use.
-func (swaps) Settle(w *port.World, v single.View[Swap], t single.Target[Swap], _ *single.Target[Swap]) (single.Target[Swap], error) {
+// Settle is one of single.Hooks. Swap space that holds pages is removed only after the scroll's new swap space is in use.
+func (swaps) Settle(ctx context.Context, w *port.World, v single.View[Swap], t single.Target[Swap], _ *single.Target[Swap]) (single.Target[Swap], error) {
 	isRemoval := len(v.Set) == 0 && !t.Forget && v.Now.Used && !t.To.Used
 	if !isRemoval || v.LastWave || w.Applying {
 		return t, nil

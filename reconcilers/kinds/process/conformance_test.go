@@ -20,13 +20,13 @@ import (
 func TestConformance(t *testing.T) {
 	steady.NeedRoot(t, "give files to others")
 	laws.Run(t, laws.Subject{
-		Reconciler: process.Reconciler,
-		Samples:    map[string]func(t *rapid.T) scrolls.Attrs{"process": sampleProcess},
-		Host:       bootSystemd,
-		Lost:       []string{"/etc/systemd/system", "/var/lib/golem"},
-		Lose:       []string{"systemctl", "daemon-reload"},
-		Sweepers:   []port.Reconciler{file.Reconciler{}},
-		InMemory:   true,
+		Type:     process.Type(),
+		Samples:  map[string]func(t *rapid.T) scrolls.Attrs{"process": sampleProcess},
+		Host:     bootSystemd,
+		Lost:     []string{"/etc/systemd/system", "/var/lib/golem"},
+		Lose:     []string{"systemctl", "daemon-reload"},
+		Sweepers: []*port.ResourceType{file.Type()},
+		InMemory: true,
 		Drift: func(b *laws.Bench) string {
 			if b.OneOf("the unit", "the state") == "the state" {
 				b.RunByHand("systemctl", "disable", "--now", "own.service")

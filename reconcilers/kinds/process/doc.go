@@ -11,5 +11,5 @@
 // A process never takes over foreign units or files, so undoing it means removing it. Units stop before their files
 // change, and start afterwards.
 //
-// The main tests are conformance_test.go and the property tests in units/internal/enginetest/law_test.go.
+// The main tests are conformance_test.go and the property tests in service/enginetest/law_test.go.
 package process

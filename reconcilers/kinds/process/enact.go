@@ -71,7 +71,7 @@ func startUnits(ctx context.Context, w *port.World, m single.Change[State], rest
 }
 
 // Halt is the first phase of an undo: it stops the units that s started, while their files still exist.
-func (r reconciler) Halt(ctx context.Context, w *port.World, s *state.Step) error {
+func (r reconciler) Halt(ctx context.Context, w *port.World, _ port.Store, s *state.Step) error {
 	m, acts, err := r.Inverse(s)
 	if err != nil || !acts {
 		return err

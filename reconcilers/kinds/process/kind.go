@@ -18,7 +18,7 @@ import (
 )
 
 // Sort is the journal's resource type for processes. A resource is identified by the process's name.
-const Sort = "process"
+const Sort = port.ProcessSort
 
 // Kind defines the "process" glyph: a program for which golem generates a systemd service.
 var Kind = port.Kind{
@@ -91,6 +91,7 @@ var Kind = port.Kind{
 		}
 		return nil
 	},
+	Traits: traits,
 }
 
 var nameForm = pattern.Of(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,199}$`)

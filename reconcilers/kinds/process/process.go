@@ -81,7 +81,7 @@ func (r reconciler) Turn(ctx context.Context, w *port.World, req port.Request) (
 }
 
 // Foresee makes the plan assume that s is undone: the process's files and units are as they were before s.
-func (r reconciler) Foresee(w *port.World, s *state.Step) error {
+func (r reconciler) Foresee(ctx context.Context, w *port.World, s *state.Step) error {
 	m, acts, err := r.Inverse(s)
 	if err != nil || !acts {
 		return err

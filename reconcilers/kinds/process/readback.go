@@ -8,13 +8,13 @@ import (
 	"golem/reconcilers/system/systemd"
 )
 
-// ReadBack implements readback.Reader. A unit that should run is a matter for the watch.
-func (r reconciler) ReadBack(ctx context.Context, w *port.World, reading *readback.Reading) error {
+// ReadBack implements port.Reconciler. A unit that should run is a matter for the watch.
+func (r reconciler) ReadBack(ctx context.Context, w *port.World, reading *port.Reading) error {
 	c, acts, err := r.ChangeOf(reading)
 	if err != nil || !acts {
 		return err
 	}
-	before, after := readback.Sides(reading, c.From, c.To)
+	before, after := port.Sides(reading, c.From, c.To)
 	for _, was := range before.Paths {
 		if is := after.at(was.Path); is != nil && was.Path != stampOf(c.Resource) {
 			reading.Path(was.Path, was.Node, is.Node)

@@ -67,7 +67,7 @@ func TestARunOfATimerDoesNotMakeAnApprovedPlanStale(t *testing.T) {
 	make := func(g *scrolls.Glyph) {
 		t.Helper()
 		turn := look(g)
-		must(process.Reconciler.Prepare(w, turn))
+		must(process.Reconciler.Prepare(context.Background(), w, turn))
 		must(process.Reconciler.Capture(ctx, w, store, []*port.Turn{turn}))
 		_, err := process.Reconciler.Enact(ctx, w, store, []*port.Turn{turn})
 		must(err)

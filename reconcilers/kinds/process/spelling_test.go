@@ -54,7 +54,7 @@ func TestAnUnchangedUnitKeepsTheFormattingOfAnOlderGolem(t *testing.T) {
 		if turn.Step == nil {
 			return turn
 		}
-		must(process.Reconciler.Prepare(w, turn))
+		must(process.Reconciler.Prepare(context.Background(), w, turn))
 		must(process.Reconciler.Capture(context.Background(), w, store, []*port.Turn{turn}))
 		_, err = process.Reconciler.Enact(context.Background(), w, store, []*port.Turn{turn})
 		must(err)

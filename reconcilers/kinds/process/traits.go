@@ -9,8 +9,7 @@ import (
 	"golem/scrolls"
 )
 
-var _ = port.DeclareTraits(port.Traits{
-	Kind:   &Kind,
+var traits = port.Traits{
 	Boot:   port.BootRule{Tree: port.StartsLater, NotBooted: port.StartsLater, Starts: asksForStart},
 	Claims: port.Claims{Writes: writtenFiles},
 	Path:   port.PathTraits{Change: port.NoPath, Changed: port.CompareStates(filesIn)},
@@ -18,7 +17,7 @@ var _ = port.DeclareTraits(port.Traits{
 	Units:  runningUnits,
 
 	WatchesStarts: true,
-})
+}
 
 func asksForStart(g *scrolls.Glyph) bool {
 	return g.Attrs["state"] != "stopped" && !port.Absent(g.Attrs)

@@ -9,8 +9,8 @@ import (
 )
 
 // Foretell plans the restart for restart_on. Only a running program is restarted; a scheduled one reads its files at each start.
-func (reconciler) Foretell(w *port.World, g *scrolls.Glyph, name, action string) (*port.UnitEffect, error) {
-	return service.Reconciler{}.Foretell(w, asService(g), port.ServiceOf(name), action)
+func (reconciler) Foretell(ctx context.Context, w *port.World, g *scrolls.Glyph, name, action string) (*port.UnitEffect, error) {
+	return service.Reconciler{}.Foretell(ctx, w, asService(g), port.ServiceOf(name), action)
 }
 
 // Fire restarts the program after a glyph in its restart_on has changed.

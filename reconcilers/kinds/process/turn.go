@@ -216,7 +216,7 @@ func (t *turn) requireProgram(w *port.World, p *port.Turn) error {
 var providingSetting = pattern.Of(`Root|Bind|Exec|Wants|Requires|Extension|Mount|Condition`)
 
 // Prepare finds missing parent directories and obstacles, and records the planned files and units for the rest of the plan.
-func (process) Prepare(w *port.World, p *port.Turn, m single.Change[State]) error {
+func (process) Prepare(ctx context.Context, w *port.World, p *port.Turn, m single.Change[State]) error {
 	t := m.To.turn
 	if err := cmp.Or(t.requireProgram(w, p), t.refuseStops(w, p)); err != nil {
 		return err

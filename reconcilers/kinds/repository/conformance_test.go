@@ -41,7 +41,7 @@ var newKey = sync.OnceValues(func() (text, fingerprint string) {
 func TestConformance(t *testing.T) {
 	key, _ := newKey()
 	laws.Run(t, laws.Subject{
-		Reconciler: Reconciler, Sweepers: []port.Reconciler{file.Reconciler{}}, Lost: []string{aptget.SourcesDir, keysDir}, InMemory: true,
+		Type: Type(), Sweepers: []*port.ResourceType{file.Type()}, Lost: []string{aptget.SourcesDir, keysDir}, InMemory: true,
 		Drift: func(b *laws.Bench) string {
 			if b.Glyph.Attrs["key"] != nil && b.OneOf("the source", "the key") == "the key" {
 				b.Must(os.RemoveAll(b.Root + keysDir))

@@ -56,6 +56,7 @@ var Kind = port.Kind{
 		Check:     check,
 		Canonical: func(a scrolls.Attrs) scrolls.Attrs { return port.Without(a, "fingerprint") },
 	},
+	Traits: traits,
 }
 
 // arguments are the arguments of a repository glyph.

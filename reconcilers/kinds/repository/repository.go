@@ -205,7 +205,7 @@ func warnOfLostUpdates(ctx context.Context, w *port.World, g *scrolls.Glyph) []p
 }
 
 // Prepare makes sure that the files can be written.
-func (archives) Prepare(w *port.World, t *port.Turn, c single.Change[Archive]) error {
+func (archives) Prepare(ctx context.Context, w *port.World, t *port.Turn, c single.Change[Archive]) error {
 	var errs []error
 	for _, file := range fileChanges(c) {
 		errs = append(errs, file.Prepare(w, t))
@@ -279,7 +279,7 @@ func (a archives) Adopt(ctx context.Context, w *port.World, name string) (scroll
 	return attrs, nil
 }
 
-// InFile implements port.FileAdopter. It returns the name of the archive whose source file or key file is file.
+// InFile is a part of the port.ResourceType. It returns the name of the archive whose source file or key file is file.
 func (a archives) InFile(ctx context.Context, w *port.World, file string) []string {
 	dir, base := host.Split(file)
 	name, isSource := strings.CutSuffix(base, ".sources")

@@ -10,7 +10,7 @@ import (
 	"golem/scrolls"
 )
 
-// Adopt implements port.Adopter. It declares whether a unit runs, and whether it is enabled or masked.
+// Adopt is a part of the port.ResourceType. It declares whether a unit runs, and whether it is enabled or masked.
 func (Reconciler) Adopt(ctx context.Context, w *port.World, _, name string) (scrolls.Attrs, error) {
 	if err := port.RefuseTree(w); err != nil {
 		return nil, err

@@ -18,13 +18,13 @@ import (
 )
 
 var subject = laws.Subject{
-	Reconciler: Reconciler{},
-	Samples:    map[string]func(t *rapid.T) scrolls.Attrs{"service": sampleService},
-	Host:       drawUnits,
-	Lost:       []string{"/usr/lib/systemd/system/web.service", "/etc/systemd/system"},
-	Lose:       []string{"systemctl", "daemon-reload"},
-	InMemory:   true,
-	Drift:      driftOf("systemctl"),
+	Type:     Type(),
+	Samples:  map[string]func(t *rapid.T) scrolls.Attrs{"service": sampleService},
+	Host:     drawUnits,
+	Lost:     []string{"/usr/lib/systemd/system/web.service", "/etc/systemd/system"},
+	Lose:     []string{"systemctl", "daemon-reload"},
+	InMemory: true,
+	Drift:    driftOf("systemctl"),
 }
 
 func TestConformance(t *testing.T) { laws.Run(t, subject) }

@@ -1,6 +1,6 @@
 // Package service implements the kind service: whether an existing systemd unit is running, enabled or masked.
 //
-// It talks to systemd through package internal/system/systemd, as all other kinds do.
+// It talks to systemd through package system/systemd, as all other kinds do.
 //
 // A run passes through these files:
 //
@@ -28,5 +28,5 @@
 //   - Removing a glyph from the scroll starts nothing. Only a rollback starts a unit again.
 //   - A unit stops before systemd rereads its files, and starts after that.
 //
-// crash_test.go undoes a step from every point at which golem can crash, and internal/enginetest/law_test.go applies random scrolls.
+// crash_test.go undoes a step from every point at which golem can crash, and enginetest/law_test.go applies random scrolls.
 package service

@@ -243,7 +243,7 @@ func (t *turn) watchStop(ctx context.Context) error {
 		_, err := systemd.StaysDown(ctx, t.w, t.unit.ID)
 		return err
 	}
-	run := t.w.Host.Run
+	run := &t.w.Host.Run
 	run.PendingStops = append(run.PendingStops, host.PendingStop{Key: keyOf(t.Step), Unit: t.unit.ID})
 	return nil
 }

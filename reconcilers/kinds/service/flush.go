@@ -9,7 +9,7 @@ import (
 	"golem/reconcilers/system/systemd"
 )
 
-// Flush implements port.Flusher. It runs daemon-reload, and fails if a file that golem wrote has broken a unit in use.
+// Flush is a part of the port.ResourceType. It runs daemon-reload, and fails if a file that golem wrote has broken a unit in use.
 // It starts the units that the daemon-reload has stopped.
 func (Reconciler) Flush(ctx context.Context, w *port.World) error {
 	if err := systemd.RereadFiles(ctx, w); err != nil {

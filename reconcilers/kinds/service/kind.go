@@ -16,7 +16,7 @@ import (
 const Sort = port.UnitSort
 
 // Kind defines the "service" glyph, which starts, stops, enables or masks a systemd unit.
-var Kind = port.Kind{Sort: Sort, Traced: true, Kind: words, Triggers: triggersOf, Form: formOf}
+var Kind = port.Kind{Sort: Sort, Traced: true, Kind: words, Triggers: triggersOf, Form: formOf, Traits: traits}
 
 // formOf returns the kind's variant for a user's unit if the argument user is set, and otherwise nil.
 func formOf(a scrolls.Attrs) *port.Kind {

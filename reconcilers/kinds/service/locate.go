@@ -71,9 +71,6 @@ func resourceOf(w *port.World, g *scrolls.Glyph, found map[string]*systemd.Unit)
 	return found[name].ID
 }
 
-// WhyNoTree implements port.TreeRefuser. It returns "", because a service sets its links in a file tree, too.
-func (Reconciler) WhyNoTree() string { return "" }
-
 // lacksSystemd reports whether a host has booted without systemd, as most containers have.
 func lacksSystemd(h *host.Host) bool { return h.IsUp() && !h.Systemd() }
 

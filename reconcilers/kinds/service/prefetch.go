@@ -18,9 +18,9 @@ import (
 // maxPrefetchAge is how long prefetched units may lie unused. After a download or a wait for apt, golem asks systemd again.
 const maxPrefetchAge = time.Second
 
-// Prefetch loads the declared units into w's cache in the background, so that Locate usually needs no query.
+// prefetch loads the declared units into w's cache in the background, so that Locate usually needs no query.
 // Call the returned function before planning: it waits for systemd's answer.
-func Prefetch(ctx context.Context, w *port.World, declared []*scrolls.Glyph, snap *state.Snapshot) (wait func()) {
+func prefetch(ctx context.Context, w *port.World, declared []*scrolls.Glyph, snap *state.Snapshot) (wait func()) {
 	var names []string
 	for _, g := range declared {
 		if g.Kind == Kind.Name {

@@ -34,7 +34,7 @@ func TestPrefetchedUnitsAreDroppedAfterALongWait(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w := port.NewWorld(h, nil)
 			defer w.Close()
-			wait := Prefetch(t.Context(), w, declared, &state.Snapshot{})
+			wait := prefetch(t.Context(), w, declared, &state.Snapshot{})
 			time.Sleep(pause)
 			wait()
 			if isCached := systemd.Cached(w, "web.service") != nil; isCached != staysCached {

@@ -13,7 +13,7 @@ import (
 )
 
 // Prepare checks a unit's planned change against the run's earlier changes, and records which units will start or stop.
-func (Reconciler) Prepare(w *port.World, p *port.Turn) error {
+func (Reconciler) Prepare(ctx context.Context, w *port.World, p *port.Turn) error {
 	t, ok := p.Work.(*turn)
 	if !ok || t.unit == nil {
 		return nil
@@ -163,9 +163,6 @@ func (Reconciler) Batch(turns []*port.Turn) int {
 	}
 	return len(turns)
 }
-
-// PlanBatch implements port.Reconciler. It does nothing: Prepare has already handled the dependencies between units.
-func (Reconciler) PlanBatch(context.Context, *port.World, []*port.Turn) error { return nil }
 
 // Capture implements port.Reconciler. It does nothing: the step itself holds all data for the undo.
 func (Reconciler) Capture(context.Context, *port.World, port.Store, []*port.Turn) error { return nil }

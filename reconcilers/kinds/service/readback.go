@@ -10,8 +10,8 @@ import (
 	"golem/reconcilers/system/systemd"
 )
 
-// ReadBack implements readback.Reader.
-func (Reconciler) ReadBack(ctx context.Context, w *port.World, r *readback.Reading) error {
+// ReadBack implements port.Reconciler.
+func (Reconciler) ReadBack(ctx context.Context, w *port.World, r *port.Reading) error {
 	if r.Turn != nil {
 		return readBackTurn(ctx, w, r)
 	}
@@ -42,7 +42,7 @@ func (Reconciler) ReadBack(ctx context.Context, w *port.World, r *readback.Readi
 }
 
 // readBackTurn reads back the actions of a removal or a rollback.
-func readBackTurn(ctx context.Context, w *port.World, r *readback.Reading) error {
+func readBackTurn(ctx context.Context, w *port.World, r *port.Reading) error {
 	t, ok := r.Turn.Work.(*turn)
 	if !ok {
 		return nil
@@ -69,7 +69,7 @@ func readBackTurn(ctx context.Context, w *port.World, r *readback.Reading) error
 
 // readBackRunning checks that a unit has stopped or started. A socket, timer or path may start and stop its unit at any
 // time, and a unit that fails is a matter for the watch.
-func readBackRunning(ctx context.Context, w *port.World, r *readback.Reading, id string, shouldStop, shouldRun bool) error {
+func readBackRunning(ctx context.Context, w *port.World, r *port.Reading, id string, shouldStop, shouldRun bool) error {
 	if !w.Host.IsUp() || (!shouldStop && !shouldRun) {
 		return nil
 	}
@@ -85,8 +85,8 @@ func readBackRunning(ctx context.Context, w *port.World, r *readback.Reading, id
 	return err
 }
 
-// ReadBack implements readback.Reader. An older step's undo may have removed the user or the unit.
-func (r userReconciler) ReadBack(ctx context.Context, w *port.World, reading *readback.Reading) error {
+// ReadBack implements port.Reconciler. An older step's undo may have removed the user or the unit.
+func (r userReconciler) ReadBack(ctx context.Context, w *port.World, reading *port.Reading) error {
 	now, err := userUnits{}.Look(ctx, w, reading.Step.Resource)
 	if err != nil || now.Unknown || !now.unit.Known() {
 		return err

@@ -19,7 +19,7 @@ var timeKeys = map[string]string{
 	"OnUnitActiveSec": "timespan", "OnUnitInactiveSec": "timespan", "RandomizedDelaySec": "timespan", "AccuracySec": "timespan",
 }
 
-// Review implements port.Reviewer. It rejects timer files with an invalid schedule, which systemd would load but never fire.
+// Review is a part of the port.ResourceType. It rejects timer files with an invalid schedule, which systemd would load but never fire.
 func (Reconciler) Review(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph) []port.Mistake {
 	var mistakes []port.Mistake
 	for _, g := range glyphs {

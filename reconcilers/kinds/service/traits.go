@@ -6,8 +6,7 @@ import (
 	"golem/scrolls"
 )
 
-var _ = port.DeclareTraits(port.Traits{
-	Kind:   &Kind,
+var traits = port.Traits{
 	Boot:   port.BootRule{Tree: port.StartsLater, NotBooted: port.StartsLater, Starts: asksForStart},
 	Claims: port.Claims{None: "the system's tools keep the files, and change them too"},
 	Path:   port.PathTraits{Change: port.NoPath},
@@ -15,6 +14,6 @@ var _ = port.DeclareTraits(port.Traits{
 	Units:  func(name string, _ scrolls.Attrs) []string { return []string{systemd.FullName(name)} },
 
 	WatchesStarts: true,
-})
+}
 
 func asksForStart(g *scrolls.Glyph) bool { return g.Attrs["state"] == "running" }

@@ -9,30 +9,26 @@ import (
 	"golem/scrolls"
 )
 
-// FiresLast marks that reload_on applies once more when its glyph is removed: a unit that keeps running must reload the
-// restored files.
-func (Reconciler) FiresLast() {}
-
 // leaves reports whether this run removes a glyph from the scroll.
 func leaves(w *port.World, g *scrolls.Glyph) bool {
 	return (w.Located || w.Applying) && w.InForce(g.Key) == nil
 }
 
-// Foretell implements port.Firer. It plans a reload or restart only for a unit that will be running.
-func (Reconciler) Foretell(w *port.World, g *scrolls.Glyph, resource, action string) (*port.UnitEffect, error) {
+// Foretell is a part of the port.ResourceType. It plans a reload or restart only for a unit that will be running.
+func (Reconciler) Foretell(ctx context.Context, w *port.World, g *scrolls.Glyph, resource, action string) (*port.UnitEffect, error) {
 	if !w.Host.IsUp() {
 		return nil, nil
 	}
 	if leaves(w, g) && w.Host.Systemd() {
-		u, err := systemd.Find(context.Background(), w, resource) // an earlier run may have removed the glyph
+		u, err := systemd.Find(ctx, w, resource) // an earlier run may have removed the glyph
 		if err != nil || systemd.RemovedWith(w, u.ID) != "" {
 			return nil, err
 		}
 	}
-	return foretell(w, g, resource, action)
+	return foretell(ctx, w, g, resource, action)
 }
 
-func foretell(w *port.World, g *scrolls.Glyph, resource, action string) (*port.UnitEffect, error) {
+func foretell(ctx context.Context, w *port.World, g *scrolls.Glyph, resource, action string) (*port.UnitEffect, error) {
 	u := systemd.Cached(w, resource)
 	effect := &port.UnitEffect{Do: action, Unit: resource}
 	if u != nil {
@@ -45,7 +41,7 @@ func foretell(w *port.World, g *scrolls.Glyph, resource, action string) (*port.U
 	case planned, u != nil && u.Running():
 		var err error
 		if u != nil {
-			effect.Along, err = triggeredWith(w, u, action)
+			effect.Along, err = triggeredWith(ctx, w, u, action)
 		}
 		return effect, err
 	case leaves(w, g):
@@ -57,7 +53,7 @@ func foretell(w *port.World, g *scrolls.Glyph, resource, action string) (*port.U
 		effect.Do, effect.Reason = "restart", "it failed"
 		return effect, nil
 	}
-	down, err := notedAndDown(context.Background(), w, u.ID)
+	down, err := notedAndDown(ctx, w, u.ID)
 	if err != nil || !slices.Contains(down, u.ID) {
 		return nil, err
 	}
@@ -66,8 +62,7 @@ func foretell(w *port.World, g *scrolls.Glyph, resource, action string) (*port.U
 }
 
 // triggeredWith lists the running services that systemd restarts or reloads together with a unit.
-func triggeredWith(w *port.World, u *systemd.Unit, action string) (along []string, err error) {
-	ctx := context.Background() // Foretell has no context; the queries have a timeout
+func triggeredWith(ctx context.Context, w *port.World, u *systemd.Unit, action string) (along []string, err error) {
 	var ids []string
 	if action == "reload" {
 		ids, err = systemd.ReloadsWith(ctx, w, u)
@@ -153,3 +148,6 @@ func notedAndDown(ctx context.Context, w *port.World, id string) (ids []string, 
 	}
 	return ids, err
 }
+
+// mayKeepRunning is Triggers.FiresInRollback: a unit may outlive its glyph.
+func mayKeepRunning(*scrolls.Glyph) bool { return true }

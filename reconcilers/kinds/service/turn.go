@@ -17,13 +17,7 @@ import (
 // A Reconciler manages the system's units. Its zero value is ready for use.
 type Reconciler struct{}
 
-// Sort implements port.Reconciler.
-func (Reconciler) Sort() string { return Sort }
-
-// Kinds implements port.Reconciler.
-func (Reconciler) Kinds() []*port.Kind { return []*port.Kind{&Kind} }
-
-// UnitOf implements port.UnitNamer.
+// UnitOf is a part of the port.ResourceType.
 func (Reconciler) UnitOf(resource string) string { return resource }
 
 // A wish is the state that a glyph declares for a unit. For an unset field, golem undoes its earlier changes.

@@ -12,8 +12,8 @@ import (
 	"golem/state"
 )
 
-// Halt implements port.Halter. It stops the units that a step started, and removes the links that the step created.
-func (Reconciler) Halt(ctx context.Context, w *port.World, s *state.Step) error {
+// Halt is a part of the port.ResourceType. It stops the units that a step started, and removes the links that the step created.
+func (Reconciler) Halt(ctx context.Context, w *port.World, _ port.Store, s *state.Step) error {
 	before, did, err := readStep(s)
 	if err != nil || !did.touchesHost() {
 		return err
@@ -46,7 +46,7 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, _ port.Store, s *stat
 }
 
 // Foresee makes the plan assume that s is undone, so that the unit has the state that it had before s.
-func (Reconciler) Foresee(w *port.World, s *state.Step) error {
+func (Reconciler) Foresee(ctx context.Context, w *port.World, s *state.Step) error {
 	before, did, err := readStep(s)
 	if err != nil || !did.touchesHost() {
 		return err

@@ -23,15 +23,15 @@ import (
 )
 
 var userSubject = laws.Subject{
-	Reconciler: UserReconciler,
-	Form:       &userForm,
-	Samples:    map[string]func(t *rapid.T) scrolls.Attrs{"service": func(t *rapid.T) scrolls.Attrs { return ofAda(sampleService(t)) }},
-	Host:       drawUserUnits,
-	Lost:       []string{"/usr/lib/systemd/user/web.service", "/home/ada/.config"},
-	Lose:       []string{"systemctl", "--user", "daemon-reload"},
-	InMemory:   true,
-	Applying:   true,
-	Drift:      driftOf("systemctl", "--user"),
+	Type:     UserType(),
+	Form:     &userForm,
+	Samples:  map[string]func(t *rapid.T) scrolls.Attrs{"service": func(t *rapid.T) scrolls.Attrs { return ofAda(sampleService(t)) }},
+	Host:     drawUserUnits,
+	Lost:     []string{"/usr/lib/systemd/user/web.service", "/home/ada/.config"},
+	Lose:     []string{"systemctl", "--user", "daemon-reload"},
+	InMemory: true,
+	Applying: true,
+	Drift:    driftOf("systemctl", "--user"),
 }
 
 func TestUserUnitsPassTheConformanceSuite(t *testing.T) { laws.Run(t, userSubject) }
@@ -103,7 +103,7 @@ func TestAUserUnitIsRestoredAfterCrashesDuringApplyAndUndo(t *testing.T) {
 			t.Fatal(err)
 		}
 		undo := func() error {
-			if err := UserReconciler.Halt(t.Context(), b.World, intent); err != nil {
+			if err := UserReconciler.Halt(t.Context(), b.World, nil, intent); err != nil {
 				return err
 			}
 			return UserReconciler.Undo(t.Context(), b.World, b.Store, intent)
@@ -168,7 +168,7 @@ func TestARemovalStopsNoDependencyOfAUnitThatRuns(t *testing.T) {
 			byHand("start", "beside.service")
 			b.Enact(b.Turn(start.Step.After, true))
 			b.World.Forget()
-			turns, err := c.subject.Reconciler.Sweep(t.Context(), b.World)
+			turns, err := c.subject.Type.ByProducts.Sweep(t.Context(), b.World)
 			b.Must(err)
 			for _, turn := range turns {
 				b.Enact(turn)

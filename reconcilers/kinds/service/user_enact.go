@@ -19,14 +19,11 @@ var UserReconciler = userReconciler{single.New[userUnit](&userForm, userUnits{})
 
 type userReconciler struct{ single.Reconciler[userUnit] }
 
-// Kinds implements port.Reconciler. It returns nil, because Reconciler already registers the kind service.
-func (userReconciler) Kinds() []*port.Kind { return nil }
-
-// UnitOf implements port.UnitNamer.
+// UnitOf is a part of the port.ResourceType.
 func (userReconciler) UnitOf(resource string) string { return shownName(resource) }
 
-// Halt implements port.Halter. It stops the units that a step started and restores the links, while the unit's file exists.
-func (r userReconciler) Halt(ctx context.Context, w *port.World, s *state.Step) error {
+// Halt is a part of the port.ResourceType. It stops the units that a step started and restores the links, while the unit's file exists.
+func (r userReconciler) Halt(ctx context.Context, w *port.World, _ port.Store, s *state.Step) error {
 	c, acts, err := r.Inverse(s)
 	if err != nil || !acts {
 		return err
@@ -170,11 +167,11 @@ func restoreUserLinks(ctx context.Context, w *port.World, m *systemd.Manager, no
 	return m.Reread(ctx, w)
 }
 
-// Foretell implements port.Firer. It plans a reload or restart only for a unit that will be running.
-func (userReconciler) Foretell(w *port.World, _ *scrolls.Glyph, resource, action string) (*port.UnitEffect, error) {
+// Foretell is a part of the port.ResourceType. It plans a reload or restart only for a unit that will be running.
+func (userReconciler) Foretell(ctx context.Context, w *port.World, _ *scrolls.Glyph, resource, action string) (*port.UnitEffect, error) {
 	running, planned := systemd.Planned(w, resource)
 	if !planned {
-		now, err := userUnits{}.Look(context.Background(), w, resource)
+		now, err := userUnits{}.Look(ctx, w, resource)
 		if err != nil {
 			return nil, err
 		}
@@ -186,7 +183,7 @@ func (userReconciler) Foretell(w *port.World, _ *scrolls.Glyph, resource, action
 	return &port.UnitEffect{Do: action, Unit: shownName(resource)}, nil
 }
 
-// Fire implements port.Firer. It also restarts a failed unit that is declared running, since the change may be the cause.
+// Fire is a part of the port.ResourceType. It also restarts a failed unit that is declared running, since the change may be the cause.
 func (userReconciler) Fire(ctx context.Context, w *port.World, g *scrolls.Glyph, resource, action string) (bool, error) {
 	w.Forget()
 	defer w.Forget()

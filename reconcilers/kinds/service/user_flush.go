@@ -12,7 +12,7 @@ import (
 	"golem/reconcilers/system/systemd"
 )
 
-// Flush implements port.Flusher. It runs daemon-reload for each user whose unit files golem has changed, and fails if
+// Flush is a part of the port.ResourceType. It runs daemon-reload for each user whose unit files golem has changed, and fails if
 // a unit in use can no longer be loaded.
 func (userReconciler) Flush(ctx context.Context, w *port.World) error {
 	hasChangedFiles := len(w.Host.UserUnitFiles) > 0 && w.Applying

@@ -2,6 +2,7 @@ package service
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"os"
 	"slices"
@@ -16,13 +17,13 @@ import (
 const noHome = "/nonexistent"
 
 // Prepare implements port.Reconciler. It also refuses a glyph that needs no change, if the run removes its unit's file.
-func (r userReconciler) Prepare(w *port.World, t *port.Turn) error {
+func (r userReconciler) Prepare(ctx context.Context, w *port.World, t *port.Turn) error {
 	if k, ok := t.Work.(*single.Work[userUnit]); ok && len(t.Set) > 0 && !w.Applying {
 		if err := cmp.Or(requireSystemctl(w, t), refuseLostFile(w, k.Change)); err != nil {
 			return err
 		}
 	}
-	return r.Reconciler.Prepare(w, t)
+	return r.Reconciler.Prepare(ctx, w, t)
 }
 
 // refuseLostFile refuses a unit that is declared running or enabled, and has no file at this point of the run.

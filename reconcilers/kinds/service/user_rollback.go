@@ -54,7 +54,7 @@ func stoppedSince(w *port.World) (map[string]pastStop, error) {
 	return stopped, nil
 }
 
-// Sweep implements port.Reconciler. In a rollback, it starts the units that golem had stopped, after their files are restored.
+// Sweep is a part of the port.ResourceType. In a rollback, it starts the units that golem had stopped, after their files are restored.
 func (r userReconciler) Sweep(ctx context.Context, w *port.World) ([]*port.Turn, error) {
 	stopped, err := stoppedSince(w)
 	if err != nil {

@@ -111,11 +111,6 @@ func (userUnits) Preload(_ context.Context, w *port.World, glyphs []*scrolls.Gly
 	return mistakes, err
 }
 
-func (userUnits) WhyNoTree() string {
-	return "Under --root golem changes a file tree and runs nothing in it. A user's service needs that user's systemctl; " +
-		"apply in a chroot, or declare the link that enabling makes."
-}
-
 func (userUnits) Look(ctx context.Context, w *port.World, resource string) (userUnit, error) {
 	now := userUnit{Unknown: true}
 	user, name := splitResource(resource)

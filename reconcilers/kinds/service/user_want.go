@@ -184,7 +184,7 @@ func describeUserUnit(now, to userUnit) (effect port.Effect, reason string) {
 }
 
 // Prepare checks the change's links, and adds the units that it starts and stops to the plan.
-func (userUnits) Prepare(w *port.World, t *port.Turn, c single.Change[userUnit]) error {
+func (userUnits) Prepare(ctx context.Context, w *port.World, t *port.Turn, c single.Change[userUnit]) error {
 	if c.To.Restores && !w.Applying {
 		if err := planLinkRemoval(w, c); err != nil {
 			return err

@@ -25,26 +25,26 @@ import (
 func TestUsersPassTheReconcilerConformanceSuite(t *testing.T) {
 	steady.NeedRoot(t, "give files to others")
 	laws.Run(t, laws.Subject{
-		Reconciler: user.UserReconciler,
-		Samples:    map[string]func(t *rapid.T) scrolls.Attrs{"user": sampleUserWithKeys},
-		Host:       drawAccounts,
-		Sweepers:   []port.Reconciler{file.Reconciler{}},
-		Lost:       []string{"/home"},
-		Lose:       []string{"userdel", "--", "ada"},
-		Applying:   true,
-		InMemory:   true,
-		Drift:      changeUser,
+		Type:     user.UserType(),
+		Samples:  map[string]func(t *rapid.T) scrolls.Attrs{"user": sampleUserWithKeys},
+		Host:     drawAccounts,
+		Sweepers: []*port.ResourceType{file.Type()},
+		Lost:     []string{"/home"},
+		Lose:     []string{"userdel", "--", "ada"},
+		Applying: true,
+		InMemory: true,
+		Drift:    changeUser,
 	})
 }
 
 func TestGroupsPassTheReconcilerConformanceSuite(t *testing.T) {
 	laws.Run(t, laws.Subject{
-		Reconciler: user.GroupReconciler,
-		Samples:    map[string]func(t *rapid.T) scrolls.Attrs{"group": sampleGroup},
-		Lose:       []string{"groupdel", "made"},
-		Host:       drawAccounts,
-		Applying:   true,
-		InMemory:   true,
+		Type:     user.GroupType(),
+		Samples:  map[string]func(t *rapid.T) scrolls.Attrs{"group": sampleGroup},
+		Lose:     []string{"groupdel", "made"},
+		Host:     drawAccounts,
+		Applying: true,
+		InMemory: true,
 		Drift: func(b *laws.Bench) string {
 			if b.Glyph.Attrs["name"] == "sudo" {
 				b.Skip("its members would go with it, and they are not golem's")
@@ -133,7 +133,7 @@ func TestADeclaredSSHKeyReplacesTheSameKeyWithOtherOptions(t *testing.T) {
 	restricted := `from="10.0.0.0/8",no-pty ` + benchKey
 	rapid.Check(t, func(t *rapid.T) {
 		b := laws.New(t, laws.Subject{
-			Reconciler: user.UserReconciler,
+			Type: user.UserType(),
 			Samples: map[string]func(t *rapid.T) scrolls.Attrs{"user": func(*rapid.T) scrolls.Attrs {
 				return scrolls.Attrs{"name": "ada", "authorized_keys": []any{restricted}}
 			}},

@@ -30,6 +30,6 @@
 //
 // # Tests
 //
-// internal/enginetest/law_test.go applies, undoes and interrupts random scrolls with fake tools. e2e/users/user_test.go uses the tools of a
+// enginetest/law_test.go applies, undoes and interrupts random scrolls with fake tools. e2e/users/user_test.go uses the tools of a
 // real host.
 package user

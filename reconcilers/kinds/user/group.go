@@ -46,6 +46,7 @@ var GroupKind = port.Kind{
 			return c
 		},
 	},
+	Traits: groupTraits,
 }
 
 // accountArguments are the arguments that groups and users share. numberAttr parses the gid or uid.
@@ -61,9 +62,6 @@ func accountArgumentsOf(a scrolls.Attrs) accountArguments {
 // groups implements single.Resource for the lines of local groups in group(5) and gshadow(5).
 // It ignores the members, because user glyphs declare them.
 type groups struct{}
-
-// Rank makes the cleanup at the end of a run remove groups after their users.
-func (groups) Rank() int { return port.RankGroup }
 
 // A groupState is the state of a group, with its lines copied verbatim from the account files.
 // The journal stores it as JSON, so the tags must not change.
@@ -81,17 +79,13 @@ func (s groupState) gid() int { return passwd.Number(s.Line, passwd.GroupGID) }
 
 func (groups) Name(g *scrolls.Glyph) string { return accountArgumentsOf(g.Attrs).name }
 
-func (groups) WhyNoTree() string {
-	return "A group is made by the host's own tools, and this is a file tree, not a running host."
-}
-
 // Preload finds the glyphs that cannot be applied on this host.
 func (groups) Preload(_ context.Context, _ *port.World, glyphs []*scrolls.Glyph, _ []string) ([]port.Mistake, error) {
 	return duplicateNumbers(glyphs, "gid"), nil
 }
 
 // Prepare refuses a change if the host lacks the tools for groups.
-func (groups) Prepare(w *port.World, t *port.Turn, _ groupChange) error {
+func (groups) Prepare(ctx context.Context, w *port.World, t *port.Turn, _ groupChange) error {
 	return programs.Require(w, t, "", "groupadd")
 }
 
@@ -167,7 +161,7 @@ func (groups) Undeclare(_ context.Context, w *port.World, v groupView) (groupTar
 }
 
 // Settle decides whether a group that golem created can be removed, once the run's earlier changes are planned.
-func (groups) Settle(w *port.World, v groupView, g groupTarget, planned *groupTarget) (groupTarget, error) {
+func (groups) Settle(ctx context.Context, w *port.World, v groupView, g groupTarget, planned *groupTarget) (groupTarget, error) {
 	if len(v.Set) > 0 || g.Effect != port.EffectDelete || g.Forget {
 		return g, nil
 	}

@@ -225,7 +225,7 @@ func dirNode(mode, uid, gid int) host.Node {
 }
 
 // Prepare plans the journal entries that track parent directories and disabled users, and adds warnings to the plan.
-func (users) Prepare(w *port.World, t *port.Turn, m userChange) error {
+func (users) Prepare(ctx context.Context, w *port.World, t *port.Turn, m userChange) error {
 	if err := programs.Require(w, t, "", "useradd"); err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package user
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/passwd"
@@ -21,7 +22,7 @@ func MayExpire(w *port.World, g *scrolls.Glyph, name string) bool {
 	return sshd.MayExpire(shadow)
 }
 
-// CheckHealth implements port.HealthChecker. It fails while another account accepts a leaver's key, and for any other
+// CheckHealth is a part of the port.ResourceType. It fails while another account accepts a leaver's key, and for any other
 // user whose login by key expires.
 func (userReconciler) CheckHealth(ctx context.Context, w *port.World, g *scrolls.Glyph, name string) error {
 	if HasLeaverKeys(w, name) || !MayExpire(w, g, name) {
@@ -32,4 +33,23 @@ func (userReconciler) CheckHealth(ctx context.Context, w *port.World, g *scrolls
 		return err
 	}
 	return errors.New(message)
+}
+
+// describeCheck is Health.DescribeCheck. Only leavers and users who may expire have a check.
+func describeCheck(w *port.World, g *scrolls.Glyph, name string) (description string, hasCheck bool) {
+	switch {
+	case HasLeaverKeys(w, name):
+		return describeLeaverCheck(w, name), true
+	case MayExpire(w, g, name):
+		return "no login by key of " + name + " is about to expire", true
+	}
+	return "", false
+}
+
+// describeLeaverCheck claims no more than golem can see.
+func describeLeaverCheck(w *port.World, leaver string) string {
+	if source := sshd.New(w.Host).UnseenKeySource(); source != "" {
+		return fmt.Sprintf("no key file has a key of %s; golem cannot tell whom %s admits", leaver, source)
+	}
+	return "no account accepts a key of " + leaver
 }

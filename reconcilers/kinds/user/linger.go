@@ -66,7 +66,7 @@ func bringsLinger(a scrolls.Attrs) []scrolls.Brought {
 	return []scrolls.Brought{{Kind: "user", Attrs: scrolls.Attrs{"name": a["name"], lingersAttr: a["linger"]}, After: !port.Absent(a), Public: true}}
 }
 
-// Expand implements port.Expander. For a lingering user that is declared absent, it adds a glyph that disables linger.
+// Expand is a part of the port.ResourceType. For a lingering user that is declared absent, it adds a glyph that disables linger.
 func (userReconciler) Expand(_ context.Context, w *port.World, g *scrolls.Glyph, applied []*scrolls.Glyph) ([]scrolls.Attrs, bool, error) {
 	args := userArgumentsOf(g.Attrs)
 	if !port.Absent(g.Attrs) || args.linger != nil || !canLinger(w.Host) {
@@ -86,9 +86,6 @@ var LingerReconciler = lingerReconciler{single.New[linger](&lingerForm, lingers{
 
 type lingerReconciler struct{ single.Reconciler[linger] }
 
-// Kinds implements port.Reconciler. It returns nil, because linger glyphs belong to the kind user.
-func (lingerReconciler) Kinds() []*port.Kind { return nil }
-
 // A linger records whether a user's systemd runs without a login. The journal stores it.
 type linger struct {
 	On bool `json:"on,omitempty"`
@@ -103,10 +100,6 @@ type linger struct {
 type lingers struct{}
 
 func (lingers) Name(g *scrolls.Glyph) string { return lingerArgumentsOf(g.Attrs).name }
-
-func (lingers) WhyNoTree() string {
-	return "linger needs a host that systemd runs. In an image, declare an empty file with the user's name in " + lingerDir + " instead."
-}
 
 func (lingers) Preload(_ context.Context, w *port.World, glyphs []*scrolls.Glyph, _ []string) ([]port.Mistake, error) {
 	if canLinger(w.Host) {
@@ -190,7 +183,7 @@ func loggedIn(w *port.World, uid int) bool {
 
 // Prepare adds the user's systemd and its units to the plan's list of started or stopped units. It also records which
 // files logind will remove.
-func (lingers) Prepare(w *port.World, t *port.Turn, c single.Change[linger]) error {
+func (lingers) Prepare(ctx context.Context, w *port.World, t *port.Turn, c single.Change[linger]) error {
 	if w.Host.IsAhead() {
 		file, err := fileChange(w, c)
 		if err != nil {

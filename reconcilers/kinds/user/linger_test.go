@@ -15,9 +15,9 @@ import (
 
 func TestSystemdLingerPassesTheReconcilerConformanceSuite(t *testing.T) {
 	laws.Run(t, laws.Subject{
-		ToolState:  []string{"/var/lib/systemd/linger"},
-		Reconciler: LingerReconciler,
-		Form:       &lingerForm,
+		ToolState: []string{"/var/lib/systemd/linger"},
+		Type:      LingerType(),
+		Form:      &lingerForm,
 		Samples: map[string]func(t *rapid.T) scrolls.Attrs{"user": func(t *rapid.T) scrolls.Attrs {
 			return scrolls.Attrs{"name": "ada", lingersAttr: rapid.Bool().Draw(t, "linger")}
 		}},

@@ -124,7 +124,7 @@ func warnOfDeclaredUnits(w *port.World, c single.Change[linger]) []port.Warning 
 
 // Halt runs at the start of an undo, and disables systemd's linger for the user if the undone change had enabled it.
 // The opposite case waits for Undo, because the user's unit files must be restored before the user's systemd starts.
-func (r lingerReconciler) Halt(ctx context.Context, w *port.World, s *state.Step) error {
+func (r lingerReconciler) Halt(ctx context.Context, w *port.World, _ port.Store, s *state.Step) error {
 	c, acts, err := r.Inverse(s)
 	if err != nil || !acts || c.To.On {
 		return err

@@ -18,13 +18,10 @@ import (
 // users implements single.Resource for local users: their lines in the account files, groups, home and SSH keys.
 type users struct{}
 
-// Rank makes the cleanup at the end of a run remove users after their files, and before their groups.
-func (users) Rank() int { return port.RankUser }
-
 // The reconcilers of this package.
 var (
 	UserReconciler  = userReconciler{single.New[userState](&UserKind, users{})}
-	GroupReconciler = single.New(&GroupKind, groups{})
+	GroupReconciler = single.New[groupState](&GroupKind, groups{})
 )
 
 // Short names for the generic types of package single.
@@ -165,10 +162,6 @@ func (s userState) in(group string) bool {
 }
 
 func (users) Name(g *scrolls.Glyph) string { return accountArgumentsOf(g.Attrs).name }
-
-func (users) WhyNoTree() string {
-	return "A user is made by the host's own tools, and this is a file tree, not a running host."
-}
 
 // Preload finds the glyphs that cannot be applied on this host.
 func (users) Preload(_ context.Context, w *port.World, glyphs []*scrolls.Glyph, resources []string) ([]port.Mistake, error) {

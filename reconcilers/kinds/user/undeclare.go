@@ -98,7 +98,7 @@ func (users) removed(v userView) userTarget {
 
 // Settle revises the plan for a new or removed user once the run's earlier changes are known. They may create the user's
 // home, or remove its last files and processes.
-func (users) Settle(w *port.World, v userView, g userTarget, planned *userTarget) (userTarget, error) {
+func (users) Settle(ctx context.Context, w *port.World, v userView, g userTarget, planned *userTarget) (userTarget, error) {
 	if len(v.Set) > 0 && v.Now.There && !g.To.There { // declared absent
 		if closed, err := closedBefore(w, v); err != nil {
 			return g, err

@@ -88,6 +88,7 @@ var UserKind = port.Kind{
 		Check:     checkUser,
 		Canonical: canonicalUser,
 	},
+	Traits: userTraits,
 }
 
 // userArguments are the arguments of a user glyph.

@@ -15,14 +15,13 @@ import (
 	"golem/state"
 )
 
-// Capture implements port.Reconciler. It does nothing unless the Resource is a Capturer, because the step itself
+// Capture implements port.Reconciler. It does nothing unless the Resource has that hook, because the step itself
 // holds the state that an undo needs.
 func (r Reconciler[S]) Capture(ctx context.Context, w *port.World, store port.Store, turns []*port.Turn) error {
-	own, ok := r.own.(Capturer[S])
-	if !ok {
+	if r.hooks.Capture == nil {
 		return nil
 	}
-	_, err := each(turns, func(c Change[S]) error { return own.Capture(ctx, w, store, c) })
+	_, err := each(turns, func(c Change[S]) error { return r.hooks.Capture(ctx, w, store, c) })
 	return err
 }
 
@@ -48,14 +47,6 @@ func each[S any](turns []*port.Turn, do func(Change[S]) error) (failed int, err 
 		}
 	}
 	return -1, nil
-}
-
-// WhyNoTree implements port.TreeRefuser.
-func (r Reconciler[S]) WhyNoTree() string {
-	if own, ok := r.own.(port.TreeRefuser); ok {
-		return own.WhyNoTree()
-	}
-	return ""
 }
 
 // Undo implements port.Reconciler.
@@ -95,7 +86,7 @@ func (r Reconciler[S]) Inverse(s *state.Step) (c Change[S], acts bool, err error
 }
 
 // Foresee implements port.Reconciler.
-func (r Reconciler[S]) Foresee(w *port.World, s *state.Step) error {
+func (r Reconciler[S]) Foresee(ctx context.Context, w *port.World, s *state.Step) error {
 	c, acts, err := r.Inverse(s)
 	if err == nil && acts {
 		r.foresee(w, s.Resource, c.To)
@@ -103,28 +94,19 @@ func (r Reconciler[S]) Foresee(w *port.World, s *state.Step) error {
 	return err
 }
 
-// Stays implements port.Stayer.
+// Stays is a part of the port.ResourceType.
 func (r Reconciler[S]) Stays(s *state.Step, whole bool) string {
-	own, ok := r.own.(Stayer[S])
-	if !ok || s.Stays != "" {
+	if r.hooks.Stays == nil || s.Stays != "" {
 		return s.Stays
 	}
 	c, acts, err := r.Inverse(s)
 	if err != nil || !acts {
 		return "" // Undo reports the error
 	}
-	return own.Stays(c, whole)
+	return r.hooks.Stays(c, whole)
 }
 
-// AfterReboot implements port.RebootRecoverer. It calls the Resource's hook, if there is one.
-func (r Reconciler[S]) AfterReboot(ctx context.Context, w *port.World, store port.Store, s *state.Step) error {
-	if own, ok := r.own.(port.RebootRecoverer); ok {
-		return own.AfterReboot(ctx, w, store, s)
-	}
-	return nil
-}
-
-// TellFound implements port.Teller. It formats a resource's redacted JSON state as prose, like "home /root, shell /bin/sh".
+// TellFound is a part of the port.ResourceType. It formats a resource's redacted JSON state as prose, like "home /root, shell /bin/sh".
 func (r Reconciler[S]) TellFound(shown json.RawMessage) string {
 	var is any
 	numbers := json.NewDecoder(bytes.NewReader(shown))
@@ -160,7 +142,7 @@ func words(value any) string {
 	return fmt.Sprint(value)
 }
 
-// ShowFound implements port.FoundRedactor.
+// ShowFound is a part of the port.ResourceType.
 func (r Reconciler[S]) ShowFound(rec *state.Record) json.RawMessage {
 	var s S
 	if json.Unmarshal(rec.Found, &s) != nil {

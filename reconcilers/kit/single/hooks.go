@@ -4,110 +4,71 @@ import (
 	"context"
 
 	"golem/reconcilers/port"
-	"golem/reconcilers/port/readback"
 	"golem/scrolls"
+	"golem/state"
 )
 
-// This file has the hooks of a Resource: optional interfaces that Reconciler finds by type assertion, in the order in
-// which a run calls them. A Resource may also be a port.TreeRefuser, a port.FileAdopter or a port.RebootRecoverer.
-// A kind asserts each hook that it implements, as port/hooks.go describes:
-//
-//	var _ single.Preparer[State] = names{}
+// Hooks has the optional parts of a Resource, in the order in which a run calls them. Each field may be unset.
+type Hooks[S any] struct {
+	// WhyNoTree is set if the kind needs a running host; see port.ResourceType.
+	WhyNoTree string
+	// NamesPaths is set if Name returns a path. The other methods then get the real path, with the links above it resolved.
+	NamesPaths bool
 
-// A PathNamer is a Resource whose Name is a path. Its other methods get the real path, with the links above it resolved.
-type PathNamer interface {
-	// NamesPaths only marks the type.
-	NamesPaths()
+	// LookFor replaces Look, for a kind that needs the glyph or the record to observe its resource.
+	LookFor func(ctx context.Context, w *port.World, v View[S]) (S, error)
+	// Carry returns the observed state of a managed resource, plus the fields that only the journal's state has, like whether
+	// golem started a unit.
+	Carry func(now, left S) S
+	// Compared returns the fields that count when two states are compared as JSON.
+	Compared func(s S) any
+	// Resting returns s without the fields that change by themselves. Apply ignores those when it checks the plan.
+	Resting func(s S) S
+	// There reports whether the resource exists. Set it if Show returns a map even for an absent resource.
+	There func(v View[S]) bool
+
+	// Settle revises the desired state, given the run's earlier changes. During an apply, planned is its result for the
+	// approved plan.
+	Settle func(ctx context.Context, w *port.World, v View[S], target Target[S], planned *Target[S]) (Target[S], error)
+	// Prepare checks the requirements of a change, and records side effects like new parent directories. It is called after
+	// Settle, and only if the host will change.
+	Prepare func(ctx context.Context, w *port.World, t *port.Turn, c Change[S]) error
+	// Capture stores the bytes that an undo needs in addition to S, before a changing step is journaled.
+	Capture func(ctx context.Context, w *port.World, store port.Store, c Change[S]) error
+	// Verify returns a port.MismatchError if the host does not match c.To after a change or an undo. Without it, planning a
+	// declared resource again must find nothing to do, and after an undo no field that should have changed may have its old value.
+	Verify func(ctx context.Context, w *port.World, c Change[S]) error
+
+	// Rank is the position of the resource's removal in the cleanup at the end of a run: one of port's Rank constants.
+	Rank int
+	// Stays describes the effects that the undo c could not revert, or returns "". whole is true if the undone change had finished.
+	Stays func(c Change[S], whole bool) string
+	// AfterReboot is that of port.Undoing.
+	AfterReboot func(ctx context.Context, w *port.World, store port.Store, s *state.Step) error
+
+	// Adopt and InFile are those of port.Adoption.
+	Adopt  func(ctx context.Context, w *port.World, id string) (scrolls.Attrs, error)
+	InFile func(ctx context.Context, w *port.World, file string) []string
 }
 
-// A ViewLooker needs the glyph or the record to observe its resource. LookFor is called in place of Look.
-type ViewLooker[S any] interface {
-	LookFor(ctx context.Context, w *port.World, v View[S]) (S, error)
+// Type returns the resource type of r's kind, with the parts that its Hooks have. A kind may set further fields in the result.
+func (r Reconciler[S]) Type() *port.ResourceType {
+	t := &port.ResourceType{
+		Name: r.kind.Sort, Reconciler: r, WhyNoTree: r.hooks.WhyNoTree, Verify: r.Verify,
+		Undoing:  port.Undoing{Stays: r.Stays, AfterReboot: r.hooks.AfterReboot},
+		Found:    port.Found{ShowFound: r.ShowFound, TellFound: r.TellFound},
+		Adoption: port.Adoption{InFile: r.hooks.InFile},
+	}
+	if r.kind.Name != "" {
+		t.Kinds = []*port.Kind{r.kind}
+	}
+	if r.hooks.Rank != 0 {
+		t.ByProducts.Rank = func(*port.Turn, []*port.Turn) int { return r.hooks.Rank }
+	}
+	if r.hooks.Adopt != nil {
+		t.Adoption.Adopt = func(ctx context.Context, w *port.World, _, id string) (scrolls.Attrs, error) {
+			return r.hooks.Adopt(ctx, w, id)
+		}
+	}
+	return t
 }
-
-// A Carrier is a Resource whose state has fields that only the journal knows, like whether golem started a unit. It is
-// called each time golem observes a resource that it already manages.
-type Carrier[S any] interface {
-	// Carry returns the observed state (the first argument), plus the fields that only the journal's state (the second) has.
-	Carry(now, left S) S
-}
-
-// A Comparer has fields in S that must be ignored when two states are compared.
-type Comparer[S any] interface {
-	// Compared returns the fields that count. They are compared as JSON.
-	Compared(s S) any
-}
-
-// A Stabilizer has fields that change by themselves. Apply ignores them when it checks that the host still matches the plan.
-type Stabilizer[S any] interface {
-	// Resting returns s without the fields that change by themselves.
-	Resting(s S) S
-}
-
-// A PresenceReporter reports whether its resource exists, so that the plan can show that golem takes it over.
-// Implement it if Show returns a non-nil map even for an absent resource.
-type PresenceReporter[S any] interface {
-	There(v View[S]) bool
-}
-
-// A Replanner has a desired state that depends on earlier changes. Prepare calls it first, in execution order.
-type Replanner[S any] interface {
-	// Settle revises the desired state, given the run's earlier changes. During an apply, its last argument is the result
-	// that it returned for the approved plan.
-	Settle(w *port.World, v View[S], target Target[S], planned *Target[S]) (Target[S], error)
-}
-
-// A Preparer checks the requirements of a change, and records side effects like new parent directories.
-// It is called after Settle, and only if the host will change.
-type Preparer[S any] interface {
-	Prepare(w *port.World, t *port.Turn, c Change[S]) error
-}
-
-// A Capturer stores bytes that an undo needs in addition to S. It is called before a changing step is journaled.
-type Capturer[S any] interface {
-	Capture(ctx context.Context, w *port.World, store port.Store, c Change[S]) error
-}
-
-// A Verifier replaces the default check of the host after a change or an undo. By default, planning a declared
-// resource again must find nothing to do. After a removal or an undo, no field that should have changed may have its
-// old value.
-type Verifier[S any] interface {
-	// Verify returns a port.MismatchError if the host does not match c.To.
-	Verify(ctx context.Context, w *port.World, c Change[S]) error
-}
-
-// A Ranker orders the removal of its resources in the cleanup at the end of a run.
-type Ranker interface {
-	// Rank returns one of port's Rank constants.
-	Rank() int
-}
-
-// A Stayer has changes that cannot always be undone in full. It is called after an undo.
-type Stayer[S any] interface {
-	// Stays describes the effects that the undo c could not revert, or returns "". The flag is true if the undone change
-	// had run to completion.
-	Stays(c Change[S], whole bool) string
-}
-
-// An Adopter can declare a resource that exists already. `golem adopt` calls it: see port.Adopter.
-type Adopter interface {
-	Adopt(ctx context.Context, w *port.World, id string) (scrolls.Attrs, error)
-}
-
-// Reconciler implements these optional interfaces by forwarding the calls to its Resource.
-var (
-	_ port.TreeRefuser     = Reconciler[any]{}
-	_ port.RebootRecoverer = Reconciler[any]{}
-	_ port.Ranker          = Reconciler[any]{}
-	_ port.Stayer          = Reconciler[any]{}
-	_ port.FoundRedactor   = Reconciler[any]{}
-	_ port.Teller          = Reconciler[any]{}
-	_ port.Adopter         = Reconciler[any]{}
-	_ port.FileAdopter     = Reconciler[any]{}
-
-	_ port.Verifier = Reconciler[any]{}
-
-	_ port.Sight = sight("")
-
-	_ readback.Reader = Reconciler[any]{}
-)

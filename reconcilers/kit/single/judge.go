@@ -2,6 +2,7 @@ package single
 
 import (
 	"cmp"
+	"context"
 	"errors"
 
 	"golem/reconcilers/host"
@@ -28,8 +29,8 @@ func (s sight) Same(other any) bool {
 
 // sight encodes the fields of s that count in a comparison.
 func (r Reconciler[S]) sight(s S) sight {
-	if own, ok := r.own.(Comparer[S]); ok {
-		return sight(host.Encode(own.Compared(s)))
+	if r.hooks.Compared != nil {
+		return sight(host.Encode(r.hooks.Compared(s)))
 	}
 	return sight(host.Encode(s))
 }
@@ -128,8 +129,8 @@ func (r Reconciler[S]) describe(v View[S], target Target[S]) port.Change {
 		Cause: target.Cause, SaysAdopted: target.SaysAdopted, Before: r.own.Show(v.Now), After: r.own.Show(target.To),
 	}
 	c.There = port.Fields(c.Before) != nil
-	if own, ok := r.own.(PresenceReporter[S]); ok {
-		c.There = own.There(v)
+	if r.hooks.There != nil {
+		c.There = r.hooks.There(v)
 	}
 	if port.Secret(v.Glyph) || (v.Old != nil && port.Secret(v.Old)) {
 		c.Secret = true
@@ -142,16 +143,16 @@ func (r Reconciler[S]) describe(v View[S], target Target[S]) port.Change {
 }
 
 // Prepare implements port.Reconciler. While planning, it also makes t's result visible to the rest of the plan.
-func (r Reconciler[S]) Prepare(w *port.World, t *port.Turn) error {
-	if err := r.settle(w, t); err != nil {
+func (r Reconciler[S]) Prepare(ctx context.Context, w *port.World, t *port.Turn) error {
+	if err := r.settle(ctx, w, t); err != nil {
 		return err
 	}
 	if k, ok := t.Work.(*Work[S]); ok && t.Acts {
 		if err := checkNeeds(w, t, k); err != nil {
 			return err
 		}
-		if own, ok := r.own.(Preparer[S]); ok {
-			if err := own.Prepare(w, t, k.Change); err != nil {
+		if r.hooks.Prepare != nil {
+			if err := r.hooks.Prepare(ctx, w, t, k.Change); err != nil {
 				return err
 			}
 		}
@@ -204,14 +205,13 @@ func (r Reconciler[S]) followPlan(t *port.Turn) bool {
 	return true
 }
 
-// settle lets a Replanner revise the desired state, now that the earlier changes of the run are known.
-func (r Reconciler[S]) settle(w *port.World, t *port.Turn) error {
+// settle lets Hooks.Settle revise the desired state, now that the earlier changes of the run are known.
+func (r Reconciler[S]) settle(ctx context.Context, w *port.World, t *port.Turn) error {
 	if r.followPlan(t) {
 		return nil
 	}
-	own, ok := r.own.(Replanner[S])
 	k, works := t.Work.(*Work[S])
-	if !ok || !works {
+	if r.hooks.Settle == nil || !works {
 		return nil
 	}
 	var planned *Target[S]
@@ -220,7 +220,7 @@ func (r Reconciler[S]) settle(w *port.World, t *port.Turn) error {
 			planned = &k.Target
 		}
 	}
-	target, err := own.Settle(w, k.view, k.Target, planned)
+	target, err := r.hooks.Settle(ctx, w, k.view, k.Target, planned)
 	if err != nil {
 		return err
 	}

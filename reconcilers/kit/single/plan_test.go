@@ -37,7 +37,7 @@ func TestAnApplyDoesNotRemoveAResourceThatThePlanKept(t *testing.T) {
 	busy = false
 	now := d.turn("")
 	now.Planned = planned
-	if d.must(d.Prepare(d.w, now)); now.Acts || now.Changes[0].Effect != port.EffectForget {
+	if d.must(d.Prepare(context.Background(), d.w, now)); now.Acts || now.Changes[0].Effect != port.EffectForget {
 		t.Errorf("the run does %+v", now.Changes)
 	}
 }
@@ -46,12 +46,12 @@ func TestAnUnknownValueIsDeferredOnlyIfAnEarlierChangeMayProvideIt(t *testing.T)
 	unknown := &port.Unknown{Subject: "text", Err: errMissing, From: func(t *port.Turn) bool { return t.Resource == "key" }}
 	d := drive(t, busySettings{settings: settings{}, unknown: unknown})
 	d.w.Earlier = []*port.Turn{{Request: port.Request{Resource: "motd"}}}
-	if err := d.Prepare(d.w, d.turn("x")); !errors.Is(err, errMissing) {
+	if err := d.Prepare(context.Background(), d.w, d.turn("x")); !errors.Is(err, errMissing) {
 		t.Errorf("after an unrelated turn: got %v, want %v", err, errMissing)
 	}
 	d.w.Earlier = append(d.w.Earlier, &port.Turn{Request: port.Request{Resource: "key"}, Changes: []port.Change{{Key: "file:key"}}})
 	turn := d.turn("x")
-	if d.must(d.Prepare(d.w, turn)); turn.Changes[0].Reason != "text known during the run, after file:key" {
+	if d.must(d.Prepare(context.Background(), d.w, turn)); turn.Changes[0].Reason != "text known during the run, after file:key" {
 		t.Errorf("the plan says %q", turn.Changes[0].Reason)
 	}
 }

@@ -4,14 +4,13 @@ import (
 	"context"
 
 	"golem/reconcilers/port"
-	"golem/reconcilers/port/readback"
 )
 
-// ReadBack implements readback.Reader. Verify has already checked a turn that declares the resource.
-func (r Reconciler[S]) ReadBack(ctx context.Context, w *port.World, reading *readback.Reading) error {
+// ReadBack implements port.Reconciler. Verify has already checked a turn that declares the resource.
+func (r Reconciler[S]) ReadBack(ctx context.Context, w *port.World, reading *port.Reading) error {
 	t := reading.Turn
 	if t == nil {
-		return r.VerifyUndo(ctx, w, reading.Step)
+		return r.verifyUndo(ctx, w, reading.Step)
 	}
 	k, ok := t.Work.(*Work[S])
 	if !ok || len(t.Set) > 0 || k.Target.Unsure {
@@ -21,7 +20,7 @@ func (r Reconciler[S]) ReadBack(ctx context.Context, w *port.World, reading *rea
 }
 
 // ChangeOf returns the change that a Reading is about, and whether it changes the host. The undo leads from c.From to c.To.
-func (r Reconciler[S]) ChangeOf(reading *readback.Reading) (c Change[S], acts bool, err error) {
+func (r Reconciler[S]) ChangeOf(reading *port.Reading) (c Change[S], acts bool, err error) {
 	if reading.Turn == nil {
 		return r.Inverse(reading.Step)
 	}

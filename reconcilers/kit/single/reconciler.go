@@ -7,75 +7,31 @@
 // equal if their JSON is equal.
 //
 // A run uses the files in this order: turn.go observes the resource and asks the kind for a Target; judge.go builds the
-// step; enact.go applies or undoes it; verify.go checks the result. hooks.go has the optional interfaces of a Resource.
+// step; enact.go applies or undoes it; verify.go checks the result.
+// hooks.go has the optional parts of a Resource, and its port.ResourceType.
 package single
 
 import (
-	"context"
 	"sync"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
-	"golem/scrolls"
 	"golem/state"
 )
 
 // A Reconciler implements port.Reconciler for one Resource. Create it with New.
 // A kind can embed it to add or override methods.
 type Reconciler[S any] struct {
-	kind *port.Kind
-	own  Resource[S]
+	kind  *port.Kind
+	own   Resource[S]
+	hooks Hooks[S]
 }
 
 // New returns the reconciler for a kind. For resources that no glyph declares, like pulled images, pass a kind that
 // has its Sort field set and no Name.
-func New[S any](kind *port.Kind, own Resource[S]) Reconciler[S] { return Reconciler[S]{kind, own} }
-
-// Sort implements port.Reconciler.
-func (r Reconciler[S]) Sort() string { return r.kind.Sort }
-
-// Kinds implements port.Reconciler.
-func (r Reconciler[S]) Kinds() []*port.Kind {
-	if r.kind.Name == "" {
-		return nil
-	}
-	return []*port.Kind{r.kind}
+func New[S any](kind *port.Kind, own Resource[S]) Reconciler[S] {
+	return Reconciler[S]{kind, own, own.Hooks()}
 }
-
-// Rank implements port.Ranker. It returns the Resource's position in the cleanup at the end of a run, or 0 if it
-// defines none.
-func (r Reconciler[S]) Rank(*port.Turn, []*port.Turn) int {
-	if own, ok := r.own.(Ranker); ok {
-		return own.Rank()
-	}
-	return 0
-}
-
-// Adopt implements port.Adopter, for a resource that can be adopted.
-func (r Reconciler[S]) Adopt(ctx context.Context, w *port.World, _, id string) (scrolls.Attrs, error) {
-	own, ok := r.own.(Adopter)
-	if !ok {
-		return nil, port.Refuse("golem cannot tell how it is")
-	}
-	return own.Adopt(ctx, w, id)
-}
-
-// InFile implements port.FileAdopter, for a resource that configuration files set up.
-func (r Reconciler[S]) InFile(ctx context.Context, w *port.World, file string) []string {
-	if own, ok := r.own.(port.FileAdopter); ok {
-		return own.InFile(ctx, w, file)
-	}
-	return nil
-}
-
-// Batch implements port.Reconciler. Changes are applied one at a time.
-func (Reconciler[S]) Batch([]*port.Turn) int { return 1 }
-
-// PlanBatch implements port.Reconciler.
-func (Reconciler[S]) PlanBatch(context.Context, *port.World, []*port.Turn) error { return nil }
-
-// Sweep implements port.Reconciler. By default, there is nothing to clean up at the end of a run.
-func (Reconciler[S]) Sweep(context.Context, *port.World) ([]*port.Turn, error) { return nil, nil }
 
 // SweepTurn plans the removal of a resource that no glyph declares, given its current and target states. If the two
 // are equal, the resource is only dropped from the journal, and the last argument explains why it stays on the host.

@@ -65,6 +65,8 @@ func (settings) Show(v value) map[string]any {
 	return map[string]any{"text": v.Text}
 }
 
+func (settings) Hooks() single.Hooks[value] { return single.Hooks[value]{} }
+
 var kind = &port.Kind{Sort: "setting", Kind: scrolls.Kind{Name: "setting", Version: 1, LabelAttr: "name"}}
 
 func setting(name, text string) *scrolls.Glyph {
@@ -112,7 +114,7 @@ func (d *driver) turn(text string) *port.Turn {
 
 func (d *driver) apply(text string) *port.Turn {
 	t := d.turn(text)
-	d.must(d.Prepare(d.w, t))
+	d.must(d.Prepare(context.Background(), d.w, t))
 	d.must(d.Capture(d.Context(), d.w, nil, []*port.Turn{t}))
 	_, err := d.Enact(d.Context(), d.w, nil, []*port.Turn{t})
 	if d.must(err); t.Step != nil {
@@ -207,21 +209,21 @@ func TestPlanningSeesEarlierPlannedChangesAndPendingUndos(t *testing.T) {
 	onHost := settings{"it": {Text: "original"}}
 	d := drive(t, onHost)
 	first := d.turn("one")
-	if d.must(d.Prepare(d.w, first)); d.turn("one").Acts || onHost["it"].Text != "original" {
+	if d.must(d.Prepare(context.Background(), d.w, first)); d.turn("one").Acts || onHost["it"].Text != "original" {
 		t.Errorf("the second turn does not see the first, or planning changed the host: %v", onHost)
 	}
-	if d.must(d.Foresee(d.w, first.Step)); d.turn("original").Acts {
+	if d.must(d.Foresee(context.Background(), d.w, first.Step)); d.turn("original").Acts {
 		t.Error("the turn does not see the undo before it")
 	}
 }
 
 func TestAMissingProgramIsAnErrorUnlessAnEarlierChangeMayInstallIt(t *testing.T) {
 	d := drive(t, settings{})
-	if err := d.Prepare(d.w, d.turn("needs a program")); !errors.Is(err, errMissing) {
+	if err := d.Prepare(context.Background(), d.w, d.turn("needs a program")); !errors.Is(err, errMissing) {
 		t.Errorf("as the first turn: %v", err)
 	}
 	d.w.AfterChanges = true
-	d.must(d.Prepare(d.w, d.turn("needs a program")))
+	d.must(d.Prepare(context.Background(), d.w, d.turn("needs a program")))
 }
 
 func TestApplyingStopsAtTheFirstFailedChangeAndReturnsItsIndex(t *testing.T) {
@@ -256,20 +258,12 @@ type hooked struct {
 	calls *[]string
 }
 
-var (
-	_ single.ViewLooker[value]       = hooked{}
-	_ single.Carrier[value]          = hooked{}
-	_ single.Comparer[value]         = hooked{}
-	_ single.Stabilizer[value]       = hooked{}
-	_ single.PresenceReporter[value] = hooked{}
-	_ single.Replanner[value]        = hooked{}
-	_ single.Preparer[value]         = hooked{}
-	_ single.Capturer[value]         = hooked{}
-	_ single.Ranker                  = hooked{}
-	_ single.Stayer[value]           = hooked{}
-	_ single.Adopter                 = hooked{}
-	_ port.FileAdopter               = hooked{}
-)
+func (h hooked) Hooks() single.Hooks[value] {
+	return single.Hooks[value]{
+		LookFor: h.LookFor, Carry: h.Carry, Compared: h.Compared, Resting: h.Resting, There: h.There, Settle: h.Settle, Prepare: h.Prepare,
+		Capture: h.Capture, Rank: port.RankUser, Stays: h.Stays, Adopt: h.Adopt, InFile: h.InFile,
+	}
+}
 
 func (h hooked) called(name string) error { *h.calls = append(*h.calls, name); return nil }
 
@@ -281,15 +275,14 @@ func (hooked) Carry(now, left value) value   { now.Note = left.Note; return now 
 func (hooked) Compared(v value) any          { return []any{strings.ToLower(v.Text), v.Clock} }
 func (hooked) Resting(v value) value         { v.Clock = 0; return v }
 func (hooked) There(single.View[value]) bool { return false }
-func (hooked) Rank() int                     { return port.RankUser }
 
-func (h hooked) Settle(_ *port.World, _ single.View[value], target single.Target[value], _ *single.Target[value]) (single.Target[value], error) {
+func (h hooked) Settle(ctx context.Context, _ *port.World, _ single.View[value], target single.Target[value], _ *single.Target[value]) (single.Target[value], error) {
 	target.To.Note += "+"
 	target.Postpone = target.To.Text == "later"
 	return target, h.called("Settle")
 }
 
-func (h hooked) Prepare(*port.World, *port.Turn, single.Change[value]) error {
+func (h hooked) Prepare(context.Context, *port.World, *port.Turn, single.Change[value]) error {
 	return h.called("Prepare")
 }
 
@@ -342,16 +335,16 @@ func TestAResourceCanChooseWhichStateFieldsAreComparedAndJournaled(t *testing.T)
 	}
 }
 
-func TestOptionalHooksAreForwardedToTheResourceOrUseADefault(t *testing.T) {
+func TestTheTypeHasOnlyThePartsOfItsHooks(t *testing.T) {
 	d := drive(t, hooked{settings{}, new([]string)})
-	step := d.apply("one").Step
-	attrs, err := d.Adopt(t.Context(), d.w, kind.Name, "it")
-	if err != nil || attrs["text"] != "one" || d.Rank(nil, nil) != port.RankUser || d.Stays(step, true) != "a trace of one" || len(d.InFile(t.Context(), d.w, "/f")) != 1 {
-		t.Errorf("with hooks: %v (%v), rank %d, stays %q", attrs, err, d.Rank(nil, nil), d.Stays(step, true))
+	step, own := d.apply("one").Step, d.Type()
+	attrs, err := own.Adoption.Adopt(t.Context(), d.w, kind.Name, "it")
+	rank, stays := own.ByProducts.Rank(nil, nil), own.Undoing.Stays(step, true)
+	if err != nil || attrs["text"] != "one" || rank != port.RankUser || stays != "a trace of one" || own.Adoption.InFile == nil {
+		t.Errorf("with hooks: %v (%v), rank %d, stays %q", attrs, err, rank, stays)
 	}
-	d = drive(t, settings{})
-	_, err = d.Adopt(t.Context(), d.w, kind.Name, "it")
-	if !errors.As(err, new(port.Refusal)) || d.Rank(nil, nil) != 0 || d.Stays(step, true) != "" || d.InFile(t.Context(), d.w, "/f") != nil {
-		t.Errorf("without hooks: %v, rank %d, stays %q", err, d.Rank(nil, nil), d.Stays(step, true))
+	own = drive(t, settings{}).Type()
+	if own.Adoption.Adopt != nil || own.ByProducts.Rank != nil || own.Undoing.Stays(step, true) != "" || own.Adoption.InFile != nil {
+		t.Errorf("without hooks: %+v", own)
 	}
 }

@@ -28,6 +28,8 @@ type Resource[S any] interface {
 	Enact(ctx context.Context, w *port.World, store port.Store, c Change[S]) error
 	// Show returns the state's fields for the plan's JSON, without secrets. It returns nil if the resource does not exist.
 	Show(s S) map[string]any
+	// Hooks returns the optional parts. It is called once, before main begins.
+	Hooks() Hooks[S]
 }
 
 // NoPreload is embedded by a Resource that has no query to share among its glyphs.
@@ -64,6 +66,9 @@ func (ByProduct[S]) Undeclare(context.Context, *port.World, View[S]) (Target[S],
 
 // Show implements Resource.
 func (ByProduct[S]) Show(S) map[string]any { return nil }
+
+// Hooks implements Resource.
+func (ByProduct[S]) Hooks() Hooks[S] { return Hooks[S]{} }
 
 // A View is the input for planning a change: the request, and the resource's original, recorded and current states.
 type View[S any] struct {

@@ -39,7 +39,7 @@ func (r Reconciler[S]) Locate(
 		}
 		first[at] = g
 	}
-	if why := r.WhyNoTree(); why != "" && !w.Host.Booted {
+	if why := r.hooks.WhyNoTree; why != "" && !w.Host.Booted {
 		if len(glyphs) == 0 && len(gone) > 0 {
 			return nil, nil, port.RemovalOnTree(gone[0].Key)
 		}
@@ -52,11 +52,11 @@ func (r Reconciler[S]) Locate(
 	return spots, append(problems, mistakes...), err
 }
 
-// locate returns g's resource. That of a PathNamer is its real path, unless the journal has it under the written one.
+// locate returns g's resource. With Hooks.NamesPaths, that is its real path, unless the journal has it under the written one.
 // The error is for a link that golem does not follow.
 func (r Reconciler[S]) locate(w *port.World, g *scrolls.Glyph) (port.Spot, *links.RefusedError) {
 	name := r.resource(w, g)
-	if _, isPath := r.own.(PathNamer); !isPath || w.Record(r.kind.Sort, name) != nil {
+	if !r.hooks.NamesPaths || w.Record(r.kind.Sort, name) != nil {
 		return port.Spot{Resource: name}, nil
 	}
 	at, err := w.Resolve(name, false)
@@ -95,8 +95,8 @@ func (r Reconciler[S]) Turn(ctx context.Context, w *port.World, req port.Request
 		return nil, err
 	}
 	seen := v.Now
-	if own, ok := r.own.(Stabilizer[S]); ok {
-		seen = own.Resting(seen)
+	if r.hooks.Resting != nil {
+		seen = r.hooks.Resting(seen)
 	}
 	t := &port.Turn{Request: req, Seen: r.sight(seen)}
 	if len(req.Set) > 0 && t.Unobserved(r.kind, t.OnlyLayer(), v.Glyph) {
@@ -139,15 +139,15 @@ func (r Reconciler[S]) view(ctx context.Context, w *port.World, req port.Request
 		v.Now = s
 	} else if s, ok := r.Foreseen(w, req.Resource); ok {
 		v.Now = s
-	} else if own, ok := r.own.(ViewLooker[S]); ok {
-		v.Now, err = own.LookFor(ctx, w, v)
+	} else if r.hooks.LookFor != nil {
+		v.Now, err = r.hooks.LookFor(ctx, w, v)
 	} else {
 		v.Now, err = r.own.Look(ctx, w, req.Resource)
 	}
 	if v.First() {
 		v.Found = v.Now
-	} else if own, ok := r.own.(Carrier[S]); ok {
-		v.Now = own.Carry(v.Now, v.Left)
+	} else if r.hooks.Carry != nil {
+		v.Now = r.hooks.Carry(v.Now, v.Left)
 	}
 	return v, err
 }

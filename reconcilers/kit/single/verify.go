@@ -13,7 +13,7 @@ import (
 	"golem/state"
 )
 
-// Verify implements port.Verifier. A declared resource must need no further change, so that the next plan is empty.
+// Verify is a part of the port.ResourceType. A declared resource must need no further change, so that the next plan is empty.
 // ReadBack checks a removal.
 func (r Reconciler[S]) Verify(ctx context.Context, w *port.World, turns []*port.Turn) (failed int, err error) {
 	for i, t := range turns {
@@ -31,8 +31,8 @@ func (r Reconciler[S]) Verify(ctx context.Context, w *port.World, turns []*port.
 
 func (r Reconciler[S]) verify(ctx context.Context, w *port.World, t *port.Turn, c Change[S]) error {
 	defer w.Forget()
-	if own, ok := r.own.(Verifier[S]); ok {
-		return own.Verify(ctx, w, c)
+	if r.hooks.Verify != nil {
+		return r.hooks.Verify(ctx, w, c)
 	}
 	if len(t.Set) == 0 {
 		return r.verifyRemoval(ctx, w, t, c)
@@ -65,15 +65,15 @@ func (r Reconciler[S]) verifyRemoval(ctx context.Context, w *port.World, t *port
 
 const unchanged = "it is unchanged"
 
-// VerifyUndo implements port.Verifier.
-func (r Reconciler[S]) VerifyUndo(ctx context.Context, w *port.World, s *state.Step) error {
+// verifyUndo checks the host after Undo.
+func (r Reconciler[S]) verifyUndo(ctx context.Context, w *port.World, s *state.Step) error {
 	c, acts, err := r.Inverse(s)
 	if err != nil || !acts || r.Stays(s, true) != "" {
 		return err
 	}
 	defer w.Forget()
-	if own, ok := r.own.(Verifier[S]); ok {
-		return own.Verify(ctx, w, c)
+	if r.hooks.Verify != nil {
+		return r.hooks.Verify(ctx, w, c)
 	}
 	return r.verifyReverse(ctx, w, c, s.Before)
 }

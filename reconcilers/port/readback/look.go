@@ -39,38 +39,31 @@ func NewLook(w *port.World, hasScript func(*scrolls.Glyph) bool) *Look {
 
 // Step reads back a step that has been undone.
 func (l *Look) Step(ctx context.Context, rec port.Reconciler, s *state.Step) error {
-	return l.readWith(ctx, rec, &Reading{Step: s})
+	return l.read(ctx, rec.ReadBack, &port.Reading{Step: s})
 }
 
 // Turn reads back an applied turn of a removal or a rollback.
 func (l *Look) Turn(ctx context.Context, rec port.Reconciler, t *port.Turn) error {
-	return l.readWith(ctx, rec, &Reading{Step: t.Step, Turn: t})
+	return l.read(ctx, rec.ReadBack, &port.Reading{Step: t.Step, Turn: t})
 }
 
 // Halted reads back the part of a step that Halt has undone.
-func (l *Look) Halted(ctx context.Context, rec port.Reconciler, s *state.Step) error {
-	if own, ok := rec.(HaltReader); ok {
-		return l.read(ctx, own.ReadHalted, &Reading{Step: s})
+func (l *Look) Halted(ctx context.Context, t *port.ResourceType, s *state.Step) error {
+	if t.Undoing.ReadHalted == nil {
+		return nil
 	}
-	return nil
+	return l.read(ctx, t.Undoing.ReadHalted, &port.Reading{Step: s})
 }
 
-func (l *Look) readWith(ctx context.Context, rec port.Reconciler, r *Reading) error {
-	if own, ok := rec.(Reader); ok {
-		return l.read(ctx, own.ReadBack, r)
-	}
-	return nil // the step changed only the journal
-}
-
-func (l *Look) read(ctx context.Context, readBack func(context.Context, *port.World, *Reading) error, r *Reading) error {
+func (l *Look) read(ctx context.Context, readBack func(context.Context, *port.World, *port.Reading) error, r *port.Reading) error {
 	if r.Step.Stays != "" { // the report names what stays
 		return nil
 	}
-	r.look = l
-	err := errors.Join(readBack(ctx, l.w, r), r.err)
+	r.ReadPath = l.readPath
+	err := errors.Join(readBack(ctx, l.w, r), r.Err)
 	switch {
-	case len(r.leftovers) > 0:
-		return &LeftError{r.leftovers}
+	case len(r.Leftovers) > 0:
+		return &LeftError{r.Leftovers}
 	case err == nil || Failed(err) || ctx.Err() != nil:
 		return err
 	}

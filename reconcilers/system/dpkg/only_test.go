@@ -121,7 +121,7 @@ func lastName(e ast.Expr) string {
 // A second parser would lack the first one's handling of architectures, diversions and odd states.
 func TestNoOtherPackageReadsTheFilesOfDpkg(t *testing.T) {
 	const root = "../../.."
-	skipped := []string{"e2e", "reconcilers/testkit/fake", "reconcilers/testkit/laws", "reconcilers/system/dpkg"}
+	skipped := []string{"e2e", "reconcilers/testkit", "reconcilers/system/dpkg"}
 	positions, packages := token.NewFileSet(), map[string][]*ast.File{}
 	err := filepath.WalkDir(root, func(name string, entry fs.DirEntry, err error) error {
 		isSource := strings.HasSuffix(name, ".go") && !strings.HasSuffix(name, "_test.go")
@@ -137,7 +137,7 @@ func TestNoOtherPackageReadsTheFilesOfDpkg(t *testing.T) {
 		packages[filepath.Dir(name)] = append(packages[filepath.Dir(name)], file)
 		return err
 	})
-	if err != nil || packages[root+"/reconcilers/packages"] == nil {
+	if err != nil || packages[root+"/reconcilers/kinds/apt"] == nil {
 		t.Fatalf("found the sources of %d packages: %v", len(packages), err)
 	}
 	for _, files := range packages {

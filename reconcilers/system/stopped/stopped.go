@@ -90,3 +90,14 @@ func (l List) String() string {
 	}
 	return port.AndList(names)
 }
+
+// ByBackup returns the units that a running backup or restore has stopped, and a text that also counts the containers.
+// The text is "" if nothing is stopped.
+func ByBackup(h *host.Host) (units []string, text string) {
+	all := Read(h)
+	if len(all) == 0 {
+		return nil, ""
+	}
+	units, _ = all.Split()
+	return units, all.String()
+}

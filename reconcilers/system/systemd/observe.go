@@ -1,12 +1,14 @@
 package systemd
 
 import (
+	"context"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/port"
 )
 
 // An Observer is called just before golem starts, stops, restarts or reloads a unit of System. The function that it
@@ -61,4 +63,13 @@ func (m *Manager) lastAction(h *host.Host, unit string) time.Time {
 		return at.(time.Time)
 	}
 	return golemStarted
+}
+
+// IsDown reports whether a unit of the system's systemd exists, and does not run now.
+func IsDown(ctx context.Context, w *port.World, unit string) (bool, error) {
+	if !w.Host.Systemd() || CheckName("", unit) != nil {
+		return false, nil
+	}
+	found, err := Show(ctx, w.Host, []string{unit})
+	return err == nil && found[0].Startable() && !found[0].Running(), err
 }

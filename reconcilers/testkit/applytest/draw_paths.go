@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 	"pgregory.net/rapid"
 
-	"golem/reconcilers"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 )
 
@@ -213,7 +213,7 @@ func withContents(glyphs []*scrolls.Glyph) (all []*scrolls.Glyph) {
 	for _, g := range glyphs {
 		all = append(all, g)
 		if g.Attrs["recursive"] == true {
-			all = append(all, Glyph(g.Kind, reconcilers.KindOf(g.Kind).Brings(g.Attrs)[0].Attrs))
+			all = append(all, Glyph(g.Kind, port.KindOf(g.Kind).Brings(g.Attrs)[0].Attrs))
 		}
 	}
 	return all

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -42,7 +41,7 @@ func Leaves(glyphs ...[]*scrolls.Glyph) *scrolls.Scroll {
 
 // Glyph makes a glyph as the loader would.
 func Glyph(kind string, attrs scrolls.Attrs) *scrolls.Glyph {
-	k := reconcilers.KindOf(kind)
+	k := port.KindOf(kind)
 	if k == nil {
 		panic("no kind " + kind)
 	}

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"golem/apply"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/testkit/fake"
+	"golem/reconcilers/upgrade"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -103,11 +103,11 @@ func (h *UpgradeHost) pass(d time.Duration) time.Duration {
 }
 
 // Upgrade returns the options of golem upgrade --full.
-func Upgrade() apply.Options { return upgradeOptions("upgrade", reconcilers.UpgradeWish{Full: true}) }
+func Upgrade() apply.Options { return upgradeOptions("upgrade", upgrade.Wish{Full: true}) }
 
 // Upgrades returns the upgrades that the journal can roll back, the oldest first.
-func (h *UpgradeHost) Upgrades() []reconcilers.UpgradeRecord {
-	all, err := reconcilers.Upgrades(h.Snapshot(h.T))
+func (h *UpgradeHost) Upgrades() []upgrade.Record {
+	all, err := upgrade.InSnapshot(h.Snapshot(h.T))
 	must(h.T, err)
 	return all
 }
@@ -118,12 +118,12 @@ func (h *UpgradeHost) RollbackUpgrade() apply.Options {
 	if len(all) == 0 {
 		h.T.Fatal("the journal has no upgrade to roll back")
 	}
-	return upgradeOptions("rollback --upgrade", reconcilers.UpgradeWish{Back: true, Number: all[len(all)-1].Number})
+	return upgradeOptions("rollback --upgrade", upgrade.Wish{Back: true, Number: all[len(all)-1].Number})
 }
 
-func upgradeOptions(command string, wish reconcilers.UpgradeWish) apply.Options {
+func upgradeOptions(command string, wish upgrade.Wish) apply.Options {
 	wish.Kept = scrolls.DefaultUpgrades
-	return apply.Options{Scroll: reconcilers.UpgradeScroll(wish, scrolls.BuiltinPolicy), Lineage: port.UpgradeLineage, Run: state.Run{Command: command}}
+	return apply.Options{Scroll: upgrade.Scroll(wish, scrolls.BuiltinPolicy), Lineage: port.UpgradeLineage, Run: state.Run{Command: command}}
 }
 
 // Enact runs an apply with the given options and the host's Fault.

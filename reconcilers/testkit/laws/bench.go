@@ -33,6 +33,7 @@ type Bench struct {
 
 // New draws a random host and a glyph of the given kind. The caller must close the Bench.
 func New(t *rapid.T, s Subject, kind *port.Kind) *Bench {
+	port.Register(append([]*port.ResourceType{s.Type}, s.Sweepers...)...)
 	base := ""
 	if st, err := os.Stat("/dev/shm"); err == nil && st.IsDir() && s.InMemory {
 		base = "/dev/shm"
@@ -106,12 +107,12 @@ func (b *Bench) Turn(record *state.Record, drop bool) *port.Turn {
 
 func (b *Bench) turn(record *state.Record, drop bool) (*port.Turn, error) {
 	b.World.Forget()
-	rec := b.subject.Reconciler
+	rec := b.subject.Type
 	spots, mistakes, err := rec.Locate(context.Background(), b.World, []*scrolls.Glyph{b.Glyph}, nil)
 	if err != nil || len(mistakes) > 0 {
 		return nil, errors.Join(fmt.Errorf("locate: %v", mistakes), err)
 	}
-	r := port.Request{Lineage: "suite", Leaf: "leaf", Sort: rec.Sort(), Resource: spots[b.Glyph].Resource, Record: record, Set: []*scrolls.Glyph{b.Glyph}}
+	r := port.Request{Lineage: "suite", Leaf: "leaf", Sort: rec.Name, Resource: spots[b.Glyph].Resource, Record: record, Set: []*scrolls.Glyph{b.Glyph}}
 	if drop {
 		r.Set, r.Drop, r.LastWave = nil, map[scrolls.Key]*scrolls.Glyph{b.Glyph.Key: b.Glyph}, true
 		r.Resource = record.Resource
@@ -124,8 +125,8 @@ func (b *Bench) turn(record *state.Record, drop bool) (*port.Turn, error) {
 }
 
 // prepare calls the reconciler's Prepare and PlanBatch for a single planned change.
-func (b *Bench) prepare(rec port.Reconciler, t *port.Turn) error {
-	if err := rec.Prepare(b.World, t); err != nil || t.Step == nil {
+func (b *Bench) prepare(rec *port.ResourceType, t *port.Turn) error {
+	if err := rec.Prepare(context.Background(), b.World, t); err != nil || t.Step == nil {
 		return err
 	}
 	return rec.PlanBatch(context.Background(), b.World, []*port.Turn{t})
@@ -133,13 +134,13 @@ func (b *Bench) prepare(rec port.Reconciler, t *port.Turn) error {
 
 // Capture stores the file contents needed to undo a planned change.
 func (b *Bench) Capture(t *port.Turn) {
-	b.Must(b.subject.Reconciler.Capture(context.Background(), b.World, b.Store, []*port.Turn{t}))
+	b.Must(b.subject.Type.Capture(context.Background(), b.World, b.Store, []*port.Turn{t}))
 }
 
 // Enact saves the undo data of a planned change, and applies the change.
-func (b *Bench) Enact(t *port.Turn) { b.enact(b.subject.Reconciler, t) }
+func (b *Bench) Enact(t *port.Turn) { b.enact(b.subject.Type, t) }
 
-func (b *Bench) enact(rec port.Reconciler, t *port.Turn) {
+func (b *Bench) enact(rec *port.ResourceType, t *port.Turn) {
 	b.Must(rec.Capture(context.Background(), b.World, b.Store, []*port.Turn{t}))
 	_, err := rec.Enact(context.Background(), b.World, b.Store, []*port.Turn{t})
 	b.Must(err)
@@ -153,14 +154,14 @@ func (b *Bench) enactUntil(t *port.Turn, n int) (died bool) {
 		}
 		return nil
 	}
-	_, _ = b.subject.Reconciler.Enact(context.Background(), b.World, b.Store, []*port.Turn{t}) // the failure is intended
+	_, _ = b.subject.Type.Enact(context.Background(), b.World, b.Store, []*port.Turn{t}) // the failure is intended
 	b.World.Host.Fault = nil
 	return n <= 0
 }
 
 // Undo undoes a step. A resource that no longer exists is not an error.
 func (b *Bench) Undo(s *state.Step) {
-	if err := b.subject.Reconciler.Undo(context.Background(), b.World, b.Store, s); !port.IsGone(err) {
+	if err := b.subject.Type.Undo(context.Background(), b.World, b.Store, s); !port.IsGone(err) {
 		b.Must(err)
 	}
 }
@@ -179,8 +180,11 @@ func (b *Bench) lose() {
 
 // sweep runs the cleanup at the end of a run, which removes unneeded parent directories, dependencies and the like.
 func (b *Bench) sweep() {
-	for _, rec := range append([]port.Reconciler{b.subject.Reconciler}, b.subject.Sweepers...) {
-		swept, err := rec.Sweep(context.Background(), b.World)
+	for _, rec := range append([]*port.ResourceType{b.subject.Type}, b.subject.Sweepers...) {
+		if rec.ByProducts.Sweep == nil {
+			continue
+		}
+		swept, err := rec.ByProducts.Sweep(context.Background(), b.World)
 		b.Must(err)
 		for _, t := range swept {
 			b.Must(b.prepare(rec, t))

@@ -30,8 +30,8 @@ func writesEditorFile(*scrolls.Glyph) []string { return []string{editorFile} }
 
 func declareWriter(name string, claims port.Claims) *port.Kind {
 	kind := *editorKind
-	kind.Name, kind.Writes = name, writesEditorFile
-	return port.DeclareTraits(port.Traits{Kind: &kind, Claims: claims}).Kind
+	kind.Name, kind.Sort, kind.Writes, kind.Traits.Claims = name, name, writesEditorFile, claims
+	return &kind
 }
 
 // writers maps each kind to the law's error.
@@ -46,7 +46,7 @@ func TestAKindMustClaimTheFilesThatItWritesWhole(t *testing.T) {
 	for kind, want := range writers {
 		name := kind.Name
 		s := editorChoice{}.subject()
-		s.Reconciler, s.Samples[name] = single.New[string](kind, editorWriter{}), s.Samples["editor"]
+		s.Type, s.Samples[name] = single.New[string](kind, editorWriter{}).Type(), s.Samples["editor"]
 		t.Run(name, rapid.MakeCheck(func(t *rapid.T) {
 			b := New(t, s, kind)
 			defer b.Close()
@@ -82,8 +82,8 @@ func (fileKeeper) Enact(_ context.Context, w *port.World, _ port.Store, c single
 
 func declareKeeper(name string, claim port.Claim) *port.Kind {
 	kind := *editorKind
-	kind.Name = name
-	return port.DeclareTraits(port.Traits{Kind: &kind, Claims: port.Claims{Resource: func(*scrolls.Glyph) port.Claim { return claim }}}).Kind
+	kind.Name, kind.Sort, kind.Traits.Claims.Resource = name, name, func(*scrolls.Glyph) port.Claim { return claim }
+	return &kind
 }
 
 // keepers has the file's content before and after the step of each kind, and the law's error.
@@ -99,7 +99,7 @@ func TestAKindMustClaimEachChangeOfItsOwnPath(t *testing.T) {
 	t.Cleanup(steady.Cases(1, 1))
 	for kind, c := range keepers {
 		s := editorChoice{}.subject()
-		s.Reconciler, s.Samples[kind.Name] = single.New[string](kind, fileKeeper{content: c.content}), s.Samples["editor"]
+		s.Type, s.Samples[kind.Name] = single.New[string](kind, fileKeeper{content: c.content}).Type(), s.Samples["editor"]
 		t.Run(kind.Name, rapid.MakeCheck(func(t *rapid.T) {
 			b := New(t, s, kind)
 			defer b.Close()

@@ -111,7 +111,7 @@ func (a *audit) enact(t *port.Turn) error {
 	if t.Step == nil {
 		return nil
 	}
-	rec, turns := a.subject.Reconciler, []*port.Turn{t}
+	rec, turns := a.subject.Type, []*port.Turn{t}
 	if err := rec.Capture(context.Background(), a.World, &a.journal, turns); err != nil {
 		return err
 	}
@@ -124,7 +124,7 @@ func (a *audit) enact(t *port.Turn) error {
 }
 
 func (a *audit) undo(s *state.Step) error {
-	if err := a.subject.Reconciler.Undo(context.Background(), a.World, &a.journal, s); !port.IsGone(err) {
+	if err := a.subject.Type.Undo(context.Background(), a.World, &a.journal, s); !port.IsGone(err) {
 		return err
 	}
 	return nil

@@ -64,8 +64,8 @@ var editorKind = &port.Kind{Sort: "editor", Kind: scrolls.Kind{
 
 func (e editorChoice) subject() Subject {
 	return Subject{
-		Reconciler: single.New[string](editorKind, e),
-		Samples:    map[string]func(*rapid.T) scrolls.Attrs{"editor": func(*rapid.T) scrolls.Attrs { return scrolls.Attrs{} }},
+		Type:    single.New[string](editorKind, e).Type(),
+		Samples: map[string]func(*rapid.T) scrolls.Attrs{"editor": func(*rapid.T) scrolls.Attrs { return scrolls.Attrs{} }},
 		Host: func(b *Bench) func() string {
 			editor := rapid.SampledFrom([]string{"nano", "ed"}).Draw(b.T, "editor")
 			Programs(b.World.Host, func(c host.Command) (fake.Answer, bool, error) {
@@ -127,3 +127,5 @@ func TestATestHostRunsNoRealProgram(t *testing.T) {
 		}
 	})
 }
+
+func (editorChoice) Hooks() single.Hooks[string] { return single.Hooks[string]{} }

@@ -3,7 +3,7 @@
 //
 //	func TestConformance(t *testing.T) {
 //		laws.Run(t, laws.Subject{
-//			Reconciler: Reconciler,
+//			Type:    Type(),
 //			Samples:    map[string]func(*rapid.T) scrolls.Attrs{"hostname": sample},
 //			Host:       func(b *laws.Bench) func() string { ... },
 //			Drift:      func(b *laws.Bench) string { ... },
@@ -27,7 +27,7 @@ import (
 
 // A Subject describes the reconciler under test.
 type Subject struct {
-	Reconciler port.Reconciler
+	Type *port.ResourceType
 	// Form, if set, is the only kind to test. Use it if the reconciler handles just a variant of another reconciler's
 	// kind, like a service with the user argument.
 	Form *port.Kind
@@ -37,7 +37,7 @@ type Subject struct {
 	// state that the reconciler can change, including that of the simulated programs.
 	Host func(b *Bench) (fingerprint func() string)
 	// Sweepers are other reconcilers that clean up after this one, for example by removing parent directories.
-	Sweepers []port.Reconciler
+	Sweepers []*port.ResourceType
 	// Applying sets World.Applying, so that changes are planned as during an apply.
 	Applying bool
 	// Lost lists the paths to delete when a test simulates that somebody removed the resource by hand.
@@ -160,12 +160,12 @@ var laws = []struct {
 // Run checks all laws for each kind of a reconciler. In half of the cases, the glyph's path leads through a link.
 func Run(t *testing.T, s Subject) {
 	t.Cleanup(steady.Cases(6, 10)) // the number of random cases for each property
-	kinds := s.Reconciler.Kinds()
+	kinds := s.Type.Kinds
 	if s.Form != nil {
 		kinds = []*port.Kind{s.Form}
 	}
 	if len(kinds) == 0 {
-		t.Fatalf("the reconciler of %s has no kinds", s.Reconciler.Sort())
+		t.Fatalf("the reconciler of %s has no kinds", s.Type.Name)
 	}
 	for _, kind := range kinds {
 		t.Run(kind.Name, func(t *testing.T) {

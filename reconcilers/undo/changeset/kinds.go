@@ -15,19 +15,14 @@ import (
 // A Lister returns the recorded file changes of all resources of one type, like all commands. It must fill in Since.
 type Lister func(w *port.World) ([]Other, error)
 
-var listers map[string]Lister
-
-// Use registers, by resource type, the functions that list recorded file changes. Package reconcilers calls it once,
-// during initialization.
-func Use(bySort map[string]Lister) { listers = bySort }
-
 // NewerOfOtherKinds returns the file changes of resources that are newer than the given time and not of the given
 // type: for a command, those of later packages. The callback selects the paths. Directories and files like /etc/passwd
 // are omitted, because their changes can be undone in any order.
 func NewerOfOtherKinds(w *port.World, sort string, since int64, shares func(at string) bool) ([]Other, error) {
 	var all []Other
-	for other, list := range listers {
-		if other == sort || since == 0 {
+	for _, other := range port.Types() {
+		list, hasSets := other.ChangeSets.(Lister)
+		if !hasSets || other.Name == sort || since == 0 {
 			continue
 		}
 		sets, err := list(w)

@@ -7,11 +7,10 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/pathclass"
 	"golem/reconcilers/port"
-	"golem/reconcilers/port/readback"
 )
 
 // ReadBack reads back the paths of a set that has been undone by the given rules.
-func ReadBack(w *port.World, reading *readback.Reading, set []Path, rules Rules) {
+func ReadBack(w *port.World, reading *port.Reading, set []Path, rules Rules) {
 	isSpared := sparedBy(w, set, rules)
 	for i := range set {
 		reading.PathUnless(string(set[i].Path), set[i].Before, set[i].After, isSpared)
@@ -19,7 +18,7 @@ func ReadBack(w *port.World, reading *readback.Reading, set []Path, rules Rules)
 }
 
 // ReadBack reads back the paths that the applied undo should have changed.
-func (r *Return) ReadBack(w *port.World, reading *readback.Reading) {
+func (r *Return) ReadBack(w *port.World, reading *port.Reading) {
 	rules := r.rules
 	rules.Data = slices.Concat(rules.Data, r.DataPaths())
 	isSpared := sparedBy(w, r.set, rules) // Finish may have planned again
@@ -30,7 +29,7 @@ func (r *Return) ReadBack(w *port.World, reading *readback.Reading) {
 
 // ReadBackOmitted reads back the set's files that a rollback's plan neither changes nor names. It skips the files in held,
 // the program's current set: those may pass to a later program that wrote the same.
-func (r *Return) ReadBackOmitted(reading *readback.Reading, held []Path) {
+func (r *Return) ReadBackOmitted(reading *port.Reading, held []Path) {
 	planned, lost, own, stale := Index(r.Paths), Index(r.Lost), Index(held), r.StaleFiles()
 	for i := range r.set {
 		p, at := &r.set[i], string(r.set[i].Path)

@@ -6,5 +6,5 @@
 // messages (text.go). Older records lack this information, so their answers are less precise.
 //
 // The package only reads, and only through the World and its Host. A catalog (catalog.go) answers which package ships
-// a path, from dpkg's or rpm's database. The tests are packaged_test.go and law_twin_test.go in paths/internal/enginetest.
+// a path, from dpkg's or rpm's database. The tests are packaged_test.go and law_twin_test.go in kinds/file/enginetest.
 package original

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"golem/apply"
-	"golem/reconcilers"
+	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/data/history"
 	"golem/reconcilers/testkit/applytest"
 	"golem/state"
@@ -27,7 +27,7 @@ func (s *shop) must(err error) {
 // prune is golem state prune --keep 0s, with or without --secrets.
 func (s *shop) prune(withSecrets bool) {
 	s.must(s.On(nil, func(o apply.Options) error {
-		_, err := history.KeepRevisions(o.Journal, reconcilers.CheckpointsOn(o.Host))
+		_, err := history.KeepRevisions(o.Journal, checkpoint.StoreOn(o.Host))
 		if err == nil && withSecrets {
 			_, _, err = apply.PruneSecrets(o.Journal, time.Now())
 		} else if err == nil {
@@ -62,7 +62,7 @@ func (s *shop) writeManifestsAs140() {
 
 func (s *shop) history() (h *history.History) {
 	s.must(s.On(nil, func(o apply.Options) error {
-		all, err := history.ReadAll(o.Journal, reconcilers.CheckpointsOn(o.Host))
+		all, err := history.ReadAll(o.Journal, checkpoint.StoreOn(o.Host))
 		h = history.Find(all, "run")
 		return err
 	}))

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"golem/apply"
-	"golem/reconcilers"
+	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/testkit/applytest"
@@ -234,9 +234,9 @@ func (s *shop) recover() (r *apply.Recovered, err error) {
 	return r, err
 }
 
-func (s *shop) checkpoints() (all []*reconcilers.Checkpoint) {
+func (s *shop) checkpoints() (all []*checkpoint.Checkpoint) {
 	err := s.On(nil, func(o apply.Options) (err error) {
-		all, err = reconcilers.CheckpointsOn(o.Host).List()
+		all, err = checkpoint.StoreOn(o.Host).List()
 		return err
 	})
 	if err != nil {

@@ -42,7 +42,7 @@ func TestRegionKeepsTheMarkersItWasWrittenWith(t *testing.T) {
 		}
 		turn, err := file.Reconciler{}.Turn(context.Background(), w, r)
 		if err == nil {
-			err = file.Reconciler{}.Prepare(w, turn)
+			err = file.Reconciler{}.Prepare(context.Background(), w, turn)
 		}
 		if err == nil && turn.Step != nil {
 			record = turn.Step.After

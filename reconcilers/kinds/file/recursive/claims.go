@@ -81,7 +81,7 @@ func (t *turn) claimsAt(path string, typ fileType, above inherited) (own claims,
 
 // isLayer reports whether a glyph manages a path, or part of a file, directly. Package paths implements those kinds.
 func isLayer(g *scrolls.Glyph) bool {
-	kind := port.TraitsOf(g.Kind).Kind
+	kind := port.KindOf(g.Kind)
 	return kind != nil && kind.Sort == port.PathSort
 }
 

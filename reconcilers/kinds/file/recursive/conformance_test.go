@@ -14,7 +14,7 @@ import (
 
 func TestConformance(t *testing.T) {
 	laws.Run(t, laws.Subject{
-		Reconciler: Reconciler{}, Form: &Form,
+		Type: Type(), Form: &Form,
 		Samples: map[string]func(t *rapid.T) scrolls.Attrs{"directory": sampleContents},
 		Host:    drawContents,
 		Lost:    []string{"/d/in"},

@@ -60,7 +60,7 @@ func undoneSteps(w *port.World) *[]index {
 }
 
 // Foresee implements port.Reconciler. It records in w how undoing s would change the paths, without touching the host.
-func (Reconciler) Foresee(w *port.World, s *state.Step) error {
+func (Reconciler) Foresee(ctx context.Context, w *port.World, s *state.Step) error {
 	expect, err := readStored(s.Inverse, s.Resource)
 	if err != nil {
 		return err

@@ -5,11 +5,10 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
-	"golem/reconcilers/port/readback"
 )
 
-// ReadBack implements readback.Reader.
-func (Reconciler) ReadBack(ctx context.Context, w *port.World, r *readback.Reading) (err error) {
+// ReadBack implements port.Reconciler.
+func (Reconciler) ReadBack(ctx context.Context, w *port.World, r *port.Reading) (err error) {
 	var step stored
 	var data []byte
 	if r.Turn == nil {

@@ -148,7 +148,7 @@ func (k *work) addRemarks(c *port.Change) {
 	}
 }
 
-// ShowFound implements port.FoundRedactor. It returns only the number of recorded paths, as JSON.
+// ShowFound is a part of the port.ResourceType. It returns only the number of recorded paths, as JSON.
 func (Reconciler) ShowFound(rec *state.Record) json.RawMessage {
 	s, err := readStored(rec.After, rec.Resource)
 	if err != nil {
@@ -157,7 +157,7 @@ func (Reconciler) ShowFound(rec *state.Record) json.RawMessage {
 	return host.Encode(map[string]int{"paths": s.Paths})
 }
 
-// TellFound implements port.Teller. It returns a text like "the owners and modes of 12 paths".
+// TellFound is a part of the port.ResourceType. It returns a text like "the owners and modes of 12 paths".
 func (Reconciler) TellFound(shown json.RawMessage) string {
 	var found struct{ Paths int }
 	if json.Unmarshal(shown, &found) != nil {

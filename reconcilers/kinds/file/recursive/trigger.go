@@ -27,20 +27,20 @@ func Triggers(g *scrolls.Glyph) []port.Trigger {
 	return []port.Trigger{{Action: "check", On: on}}
 }
 
-// Foretell implements port.Firer. It announces in the plan that the directory will be checked again for new paths.
-func (Reconciler) Foretell(*port.World, *scrolls.Glyph, string, string) (*port.UnitEffect, error) {
+// Foretell is a part of the port.ResourceType. It announces in the plan that the directory will be checked again for new paths.
+func (Reconciler) Foretell(context.Context, *port.World, *scrolls.Glyph, string, string) (*port.UnitEffect, error) {
 	return &port.UnitEffect{Do: "check", Reason: "new paths beneath it get its owner and modes"}, nil
 }
 
-// Fire implements port.Firer. It does nothing, because the trigger runs through TriggerTurn.
+// Fire is a part of the port.ResourceType. It does nothing, because the trigger runs through TriggerTurn.
 func (Reconciler) Fire(context.Context, *port.World, *scrolls.Glyph, string, string) (bool, error) {
 	return false, nil
 }
 
-// FiresAsStep implements port.TriggerStepper.
+// FiresAsStep is a part of the port.ResourceType.
 func (Reconciler) FiresAsStep(*scrolls.Glyph) bool { return true }
 
-// TriggerTurn implements port.TriggerStepper. It plans another walk with the most recently applied glyph.
+// TriggerTurn is a part of the port.ResourceType. It plans another walk with the most recently applied glyph.
 func (Reconciler) TriggerTurn(ctx context.Context, w *port.World, _ *scrolls.Glyph, resource string) (*port.Turn, error) {
 	rec := w.Record(Sort, resource)
 	if glyphOf(rec) == nil {

@@ -21,21 +21,6 @@ import (
 // A Reconciler manages the owners and modes beneath recursive directories. Its zero value is ready for use.
 type Reconciler struct{}
 
-// Sort implements port.Reconciler.
-func (Reconciler) Sort() string { return Sort }
-
-// Kinds implements port.Reconciler. It returns nil, because package paths registers the kind "directory".
-func (Reconciler) Kinds() []*port.Kind { return nil }
-
-// Sweep implements port.Reconciler. This package creates nothing, so there is nothing to clean up.
-func (Reconciler) Sweep(context.Context, *port.World) ([]*port.Turn, error) { return nil, nil }
-
-// Batch implements port.Reconciler. Directories may be nested, so they are changed one at a time.
-func (Reconciler) Batch([]*port.Turn) int { return 1 }
-
-// PlanBatch implements port.Reconciler.
-func (Reconciler) PlanBatch(context.Context, *port.World, []*port.Turn) error { return nil }
-
 // Locate implements port.Reconciler. It returns the paths as declared. Symlinks are resolved later, because the run may
 // still create some.
 func (Reconciler) Locate(_ context.Context, _ *port.World, glyphs []*scrolls.Glyph, _ []port.Gone) (map[*scrolls.Glyph]port.Spot, []port.Mistake, error) {
@@ -291,7 +276,7 @@ func (k *work) judge(t *port.Turn, acts bool) {
 }
 
 // Prepare implements port.Reconciler. It refuses a read-only file system, and adapts the plan to the run's earlier changes.
-func (Reconciler) Prepare(w *port.World, t *port.Turn) error {
+func (Reconciler) Prepare(ctx context.Context, w *port.World, t *port.Turn) error {
 	k, ok := t.Work.(*work)
 	if !ok || t.Step == nil {
 		return nil
@@ -307,7 +292,7 @@ func (Reconciler) Prepare(w *port.World, t *port.Turn) error {
 	if len(t.Set) > 0 && isRecursive(t.Set[0]) && slices.ContainsFunc(w.Earlier, func(earlier *port.Turn) bool { return mayFill(t.Set[0], earlier) }) {
 		k.tally.awaits, t.Acts = true, true
 		k.tally.awaitsCheckout = slices.ContainsFunc(w.Earlier, func(earlier *port.Turn) bool {
-			return earlier.Sort == "git" && earlier.Resource == string(k.expect.Root)
+			return earlier.Sort == port.GitSort && earlier.Resource == string(k.expect.Root)
 		})
 		k.judge(t, true)
 	}

@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/apply"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
+	"golem/reconcilers/port"
 	"golem/reconcilers/testkit/applytest"
 	"golem/reconcilers/testkit/fake"
 	"golem/reconcilers/testkit/laws"
@@ -198,7 +198,7 @@ func TestAKeptLeafHasALineInFstabOnlyForTheSwapThatItHasSwitchedOn(t *testing.T)
 	var lines, swaps []*scrolls.Glyph
 	for _, path := range []string{"/srv/swap", "/srv/before", "/srv/after"} {
 		g := swapFile(path, "4M", "sw")
-		line := reconcilers.KindOf(g.Kind).Brings(g.Attrs)[0]
+		line := port.KindOf(g.Kind).Brings(g.Attrs)[0]
 		lines, swaps = append(lines, applytest.Glyph(line.Kind, line.Attrs)), append(swaps, g)
 	}
 	fails := applytest.Command("fails", "run", []any{applytest.OwnProgram()})
