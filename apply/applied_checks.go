@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"golem/apply/revisions"
 	"golem/plan"
 	"golem/plan/firstboot"
 	"golem/scrolls"
@@ -15,7 +16,7 @@ import (
 )
 
 type journalReader interface {
-	historyReader
+	revisions.HistoryReader
 	metaReader
 }
 
@@ -105,7 +106,7 @@ func (n *storedChecks) add(path string, policy scrolls.Policy, checks ...*scroll
 // commitAfterUndo commits rev, the revision of a recovery or automatic rollback. rev inherits the leaf settings and the
 // stored checks of the revision numbered earlier.
 func commitAfterUndo(tx *state.Tx, j *state.Journal, rev *state.Revision, earlier int) error {
-	if err := commitWithOldSettings(tx, j, rev, earlier); err != nil || earlier == 0 {
+	if err := CommitWithOldSettings(tx, j, rev, earlier); err != nil || earlier == 0 {
 		return err
 	}
 	var recorded storedChecks

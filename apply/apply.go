@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"golem/apply/kernellog"
+	"golem/apply/revisions"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/system/apparmor"
@@ -25,11 +26,11 @@ type Options struct {
 	// Policies holds the policy for each leaf path. It is used if Scroll is nil.
 	Policies  map[string]scrolls.Policy
 	Lineage   string
-	NoObserve bool         // --no-observe
-	Choice    *plan.Choice // --target and --exclude; nil selects the whole scroll
-	Saved     *Saved       // if set, the new plan must match this saved plan
-	Back      *Back        // if set, an earlier revision is applied instead of Scroll
-	Confirm   *Confirm     // if set, the run is rolled back unless somebody confirms it
+	NoObserve bool            // --no-observe
+	Choice    *plan.Choice    // --target and --exclude; nil selects the whole scroll
+	Saved     *Saved          // if set, the new plan must match this saved plan
+	Back      *revisions.Back // if set, an earlier revision is applied instead of Scroll
+	Confirm   *Confirm        // if set, the run is rolled back unless somebody confirms it
 	Destroy   bool
 	// Reboots is true if a Rebooter may roll the run back after it has ended.
 	Reboots bool
@@ -309,7 +310,7 @@ func (e *engine) commit() error {
 	if err != nil || rebootMayUndo {
 		return err
 	}
-	return clearStepLogs(e.Journal, e.Host)
+	return ClearStepLogs(e.Journal, e.Host)
 }
 
 // endEarly returns Run's results when the plan was not executed. It wraps err in a TouchedError if an earlier run was

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 	"golem/reconcilers/upgrade"
 	"golem/reconcilers/verify/checks"
 	"golem/scrolls"
@@ -75,7 +75,7 @@ func (r *Returned) loginWarnings() []string {
 	if len(keys) == 0 {
 		return nil
 	}
-	return []string{"Logins that are open again as before the run: " + port.AndList(slices.Compact(slices.Sorted(slices.Values(keys)))) + "."}
+	return []string{"Logins that are open again as before the run: " + phrases.AndList(slices.Compact(slices.Sorted(slices.Values(keys)))) + "."}
 }
 
 // Wait blocks until the confirmation deadline has passed or no run is pending, and returns the open journal. It closes
@@ -219,7 +219,7 @@ func (rc *recoverer) rollBackPending(snap *state.Snapshot, p *plan.Pending) (*Re
 		return nil, err
 	}
 	r.wayBack = rc.wayBackAfter(r.Lineage, r.Revision)
-	return r, clearStepLogs(rc.journal, rc.host)
+	return r, ClearStepLogs(rc.journal, rc.host)
 }
 
 // wasUndoneAfterRun reports whether a step of a pending run was already undone by an unfinished rollback or a recovery.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/apply/revisions"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -169,7 +170,7 @@ func (r *breakReview) add(lineage string, run breakingRun, f checks.Failure) {
 	if slices.ContainsFunc(r.broken, func(b Break) bool { return b.Check == f.Check && b.Hash == f.Hash }) {
 		return
 	}
-	correction, rollback := "correct the scroll", undoCommand(lineage, run.Before)
+	correction, rollback := "correct the scroll", revisions.UndoCommand(lineage, run.Before)
 	if lineage == port.UpgradeLineage {
 		correction, rollback = "mend the host", "golem rollback --upgrade"
 	}

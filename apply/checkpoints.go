@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"golem/apply/revisions"
 	"golem/plan"
 	"golem/reconcilers/backup"
 	"golem/reconcilers/data/checkpoint"
@@ -190,7 +191,7 @@ func (e *engine) reviewCheckpoints() {
 		return
 	}
 	e.sweeper().trim()
-	if h, err := readCheckpointHistory(e.Journal, e.Host, e.Lineage); err != nil {
+	if h, err := revisions.ReadCheckpointHistory(e.Journal, e.Host, e.Lineage); err != nil {
 		e.report.Notes = append(e.report.Notes, "golem could not read the checkpoints: "+port.Sentence(err))
 	} else {
 		e.report.addWayBack(h)

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"golem/apply/revisions"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/facts"
 	"golem/scrolls"
@@ -151,7 +152,7 @@ func (e *engine) settingsAfterRun() (leafSettings, error) {
 }
 
 // readLeafSettings returns the leaf settings of a revision. Revision 0 has none.
-func readLeafSettings(h historyReader, lineage string, revision int) (leafSettings, error) {
+func readLeafSettings(h revisions.HistoryReader, lineage string, revision int) (leafSettings, error) {
 	all := leafSettings{}
 	if revision == 0 {
 		return all, nil
@@ -260,8 +261,8 @@ func sortByKeyOrder(applied []state.InForce, order []scrolls.Key) []*state.InFor
 	return slices.DeleteFunc(sorted, func(a *state.InForce) bool { return a == nil })
 }
 
-// commitWithOldSettings calls commitManaged with the journal's key order and the leaf settings of an earlier revision.
-func commitWithOldSettings(tx *state.Tx, j *state.Journal, rev *state.Revision, earlier int) error {
+// CommitWithOldSettings calls commitManaged with the journal's key order and the leaf settings of an earlier revision.
+func CommitWithOldSettings(tx *state.Tx, j *state.Journal, rev *state.Revision, earlier int) error {
 	settings, err1 := readLeafSettings(j, rev.Lineage, earlier)
 	order, err2 := tx.Order(rev.Lineage)
 	if err := cmp.Or(err1, err2); err != nil {

@@ -168,8 +168,8 @@ func (*PendingError) Hint() string {
 	return "golem confirm keeps it; golem recover --unconfirmed rolls it back now"
 }
 
-// checkNonePending returns a PendingError if a run awaits confirmation, even after its deadline.
-func checkNonePending(snap *state.Snapshot) error {
+// CheckNonePending returns a PendingError if a run awaits confirmation, even after its deadline.
+func CheckNonePending(snap *state.Snapshot) error {
 	p, err := plan.ReadPending(snap.Pending)
 	if err != nil || p == nil {
 		return err
@@ -242,12 +242,12 @@ func ConfirmRun(ctx context.Context, o Options) (*Confirmed, error) {
 			return err
 		}
 		rev.Run = o.Run
-		return commitWithOldSettings(tx, o.Journal, rev, p.Revision)
+		return CommitWithOldSettings(tx, o.Journal, rev, p.Revision)
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &Confirmed{p.Lineage, p.Revision, recovered, rev.Number}, errors.Join(removeRollbackUnit(ctx, o.Journal, o.Host, p.Unit, true), clearStepLogs(o.Journal, o.Host))
+	return &Confirmed{p.Lineage, p.Revision, recovered, rev.Number}, errors.Join(removeRollbackUnit(ctx, o.Journal, o.Host, p.Unit, true), ClearStepLogs(o.Journal, o.Host))
 }
 
 // warnOfLastingCommands warns of each new command that the rollback of --confirm-within could not undo.

@@ -19,8 +19,8 @@
 //   - The planner (planner.go) makes the plan, without changes that were rolled back before (norepeat.go).
 //   - The executor (executor.go) applies the leaves, fires their triggers, and runs their checks.
 //
-// The other entry points are [Recover]; [ConfirmRun] and [Return] for --confirm-within; [Rebooter] for --reboot; and
-// [Adopt], [Forget], [Move], [Rename] and [Prune], which edit the journal.
+// The other entry points are [Recover]; [ConfirmRun] and [Return] for --confirm-within; [Rebooter] for --reboot.
+// Package admin edits the journal.
 //
 // # Terms
 //
@@ -46,13 +46,12 @@
 // A failed leaf, a recovery and an automatic rollback all use the undoer (undo.go), which needs no scroll and no
 // plan. They then fire the steps' triggers again (undo_triggers.go), and watch all units together
 // (shared_watch.go). If an undo fails, every later run retries it (ADR 0014). In contrast, "golem rollback" is an
-// ordinary run, with a scroll that is rebuilt from an earlier revision (rollback.go). [ChooseRollback] (release.go)
-// chooses that revision, and a [Selection] narrows its choice.
+// ordinary run, with a scroll that is rebuilt from an earlier revision. Package revisions chooses that revision.
 //
 // This package imports no kind of resource. It asks port.ResourceType.
 //
 // # Tests
 //
-// The laws in internal/enginetest generate random scrolls and hosts, and compare each host with its original state.
+// The laws in enginetest generate random scrolls and hosts, and compare each host with its original state.
 // There, crash_test.go kills a run at every call, and law_failures_test.go makes every call fail.
 package apply

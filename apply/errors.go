@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"golem/internal/pattern"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -192,7 +193,7 @@ func (e *undoError) Unwrap() error  { return e.err }
 
 // Hint explains that the next run retries the undo, and how to give it up.
 func (e *undoError) Hint() string {
-	if hint := port.HintOf(e.err); hint != "" {
+	if hint := phrases.HintOf(e.err); hint != "" {
 		return hint
 	}
 	return fmt.Sprintf("the next run tries again; to leave %[2]s as it is, run: golem state forget %[1]s", keyOfStep(e.step), stepName(e.step))
@@ -263,8 +264,8 @@ func (f Failure) mergeUndoErrors(all []*undoError) Failure {
 	if len(names) == 1 {
 		return f
 	}
-	f.Key, f.Cause = "", "undo "+port.AndList(names)+": "+strings.TrimPrefix(f.Cause, all[0].prefix())
-	if port.HintOf(all[0].err) == "" {
+	f.Key, f.Cause = "", "undo "+phrases.AndList(names)+": "+strings.TrimPrefix(f.Cause, all[0].prefix())
+	if phrases.HintOf(all[0].err) == "" {
 		f.Hint = "the next run tries again; to leave them as they are, run for each key: golem state forget KEY"
 	}
 	return f

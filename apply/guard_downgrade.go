@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/port"
 	"golem/reconcilers/verify/checks"
@@ -60,7 +61,7 @@ func (g *healthGuard) judgeUpgradeRollback(worse []checks.Failure) error {
 	stopsService := slices.ContainsFunc(worse, func(f checks.Failure) bool { return strings.HasPrefix(f.Check, unitCheckPrefix) })
 	movesData := slices.ContainsFunc(g.plan.Leaves[0].Turns[0].Changes, func(c port.Change) bool { return port.MovesData(g.host, c.Key) })
 	if rollback.WayBack == "" && !stopsService && !movesData {
-		return &irreversibleError{&brokenChecksError{broken: worse}, port.WithHint("the old versions stay", "mend the host as it is, or run golem upgrade at a terminal")}
+		return &irreversibleError{&brokenChecksError{broken: worse}, phrases.WithHint("the old versions stay", "mend the host as it is, or run golem upgrade at a terminal")}
 	}
 	wayBack := cmp.Or(rollback.WayBack, "stop the service, restore that data from your own backup, and then run golem rollback --upgrade")
 	return &brokenChecksError{worse, "golem ends on the new versions, since the old ones may refuse migrated data; to roll back, " + wayBack}

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -184,7 +185,7 @@ func describeStarts(started []string, worse []checks.Failure) (notes []string) {
 	if len(started) == 0 {
 		return nil
 	}
-	return []string{"Started again after the rollback: " + port.AndList(started) + "."}
+	return []string{"Started again after the rollback: " + phrases.AndList(started) + "."}
 }
 
 // runInParallel calls run for each check, and returns the errors by index.

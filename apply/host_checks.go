@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"golem/apply/revisions"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -63,7 +64,7 @@ func ReadHostChecks(j *state.Reader, h *host.Host, hostPolicy scrolls.Policy) (*
 
 // combinePolicies adds the ignore_checks of all applied scrolls to the host's policy. If the host sets no on_worse, the
 // result has "ignore" only if every scroll has.
-func combinePolicies(j historyReader, snap *state.Snapshot, policy scrolls.Policy) (scrolls.Policy, error) {
+func combinePolicies(j revisions.HistoryReader, snap *state.Snapshot, policy scrolls.Policy) (scrolls.Policy, error) {
 	isIgnored := map[bool]bool{}
 	for lineage := range snap.Lineages {
 		leaves, err := readLeafSettings(j, lineage, snap.Revision(lineage))

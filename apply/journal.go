@@ -177,9 +177,9 @@ type metaReader interface {
 	Meta(name string) (string, error)
 }
 
-// clearStepLogs deletes the logs of files changed by command glyphs and packages, once no undo can need them. Call it
+// ClearStepLogs deletes the logs of files changed by command glyphs and packages, once no undo can need them. Call it
 // after a run or an undo is committed.
-func clearStepLogs(j *state.Journal, h *host.Host) error {
+func ClearStepLogs(j *state.Journal, h *host.Host) error {
 	reboots, err := readRebootLog(j)
 	if err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/port"
 	"golem/state"
@@ -163,7 +164,7 @@ func (x *executor) retryUnitRepairs(ctx context.Context) {
 			delete(failed, u)
 			continue
 		}
-		err = port.WrapWithHint(err, "it was down before this run; fix it and apply again, or mask it if it should not run")
+		err = phrases.WrapWithHint(err, "it was down before this run; fix it and apply again, or mask it if it should not run")
 		x.failFinishedLeaf(r.Leaf, &stepError{u.Key, err})
 		if g := r.byKey[u.Key]; g.Op == state.Repair {
 			g.Outcome, g.Changed = Failed, false

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/backup"
 	"golem/reconcilers/port"
@@ -207,7 +208,7 @@ func (pl *planner) excludeLeaves(ctx context.Context, blocked map[string]error) 
 			return ctx.Err()
 		}
 		for _, leaf := range rest {
-			reason := fmt.Sprintf("it cannot be applied without %s: %s", port.AndList(out), firstLineOf(err))
+			reason := fmt.Sprintf("it cannot be applied without %s: %s", phrases.AndList(out), firstLineOf(err))
 			pl.excluded[leaf] = followingBar(blocked[out[0]], reason)
 		}
 	}
@@ -243,7 +244,7 @@ func (pl *planner) planWithout(ctx context.Context, leaves []string) error {
 		return awaitsReview(pl.excluded[leaf]) || isCutOff(pl.excluded[leaf])
 	})
 	if len(repeats) > 0 {
-		pl.plan.Notes = append(pl.plan.Notes, "--no-repeat leaves out "+port.AndList(repeats)+", because of "+causeOfBlocks(pl.excluded)+".")
+		pl.plan.Notes = append(pl.plan.Notes, "--no-repeat leaves out "+phrases.AndList(repeats)+", because of "+causeOfBlocks(pl.excluded)+".")
 	}
 	return nil
 }

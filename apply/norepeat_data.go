@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"golem/apply/revisions"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -32,7 +33,7 @@ func (e *engine) restoredLeaves(log failureLog) ([]restoredLeaf, error) {
 	if m == nil || m.Sources[0].IsDisplaced || m.hasFailed(e.report) {
 		return all, nil
 	}
-	for _, leaf := range leavesOf(m.Sources) {
+	for _, leaf := range revisions.LeavesOf(m.Sources) {
 		r := restoredLeaf{Leaf: leaf, Revision: e.plan.Revision + 1, At: e.Now().Truncate(time.Second)}
 		r.Attempts = slices.DeleteFunc(slices.Clone(log.Attempts), func(a failedAttempt) bool { return !slices.Contains(a.leavesIn(e.Scroll), leaf) })
 		if err := r.addTriedVersions(e.Journal, e.Lineage, m.Sources[0].Revision); err != nil {
@@ -57,7 +58,7 @@ func (e *engine) hasUpdated(leaf string) bool {
 }
 
 // addTriedVersions sets Commits and Digests from the leaf's undone steps, in the runs from some revision on.
-func (r *restoredLeaf) addTriedVersions(j historyReader, lineage string, from int) error {
+func (r *restoredLeaf) addTriedVersions(j revisions.HistoryReader, lineage string, from int) error {
 	all, err := j.Revisions(lineage)
 	if err != nil {
 		return err
@@ -76,7 +77,7 @@ func (r *restoredLeaf) addTriedVersions(j historyReader, lineage string, from in
 			r.Digests = append(r.Digests, rev.Run.Digest)
 		}
 		for _, s := range steps {
-			commit, err := resolvedVersion(s.Glyphs[0].New, s.After)
+			commit, err := revisions.ResolvedVersion(s.Glyphs[0].New, s.After)
 			if err != nil {
 				return fmt.Errorf("read the commit of %s: %w", keyOfStep(s), err)
 			}

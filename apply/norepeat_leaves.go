@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -94,7 +95,7 @@ func blockFailedLeaves(lineage string, all []*state.Revision, attempts []failedA
 		blocks = append(blocks, Bar{
 			Lineage: lineage, Revision: a.Revision, Leaves: a.Leaves, Until: until,
 			Reason: fmt.Sprintf("this change of %s was rolled back in %s@%d, so --no-repeat waits until %s. It failed with: %s",
-				port.AndList(a.Leaves), lineage, a.Revision, formatTime(until), a.Cause),
+				phrases.AndList(a.Leaves), lineage, a.Revision, formatTime(until), a.Cause),
 			undone: a.revisionIn(all), repeatingLeaves: a.repeatingLeaves,
 			hint: "correct the scroll; or mend the host, and apply it with --again",
 		})

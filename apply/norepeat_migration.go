@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"golem/apply/revisions"
 	"golem/plan"
 	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/host"
@@ -262,7 +263,7 @@ func (pl *planner) holdOpenMigrations() (map[string]error, error) {
 }
 
 func (pl *planner) blockOpenMigration(m openMigration) (Bar, error) {
-	keys, restore, err := FindWayBack(pl.Host, pl.Journal, pl.Lineage)
+	keys, restore, err := revisions.FindWayBack(pl.Host, pl.Journal, pl.Lineage)
 	hint := "check the data, and then apply with --again; or correct the command or its script"
 	if strings.Contains(keys, string(m.Key)) {
 		hint += "; or restore the data from before the migration: " + restore

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"golem/apply/revisions"
 	"golem/plan"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -48,7 +49,7 @@ func blockAutoRollback(rev *state.Revision) Bar {
 }
 
 // blockManualRollbacks blocks the scroll versions, git commits and images that "golem rollback" has undone.
-func blockManualRollbacks(j historyReader, all []*state.Revision) (blocks []Bar) {
+func blockManualRollbacks(j revisions.HistoryReader, all []*state.Revision) (blocks []Bar) {
 	for i, back := range slices.Backward(all) {
 		if back.Run.Command != state.CommandRollback || back.Outcome == RolledBack {
 			continue
@@ -87,7 +88,7 @@ func isUndoneForOtherHost(back *state.Revision, undone []*state.Revision) bool {
 	isAtFault := func(l state.LeafOutcome) bool {
 		return (l.Outcome != Settled && l.Outcome != Skipped) || len(l.Worse) > 0
 	}
-	return isAutoRollback(back) && len(undone) == 1 && !slices.ContainsFunc(undone[0].Leaves, isAtFault)
+	return revisions.IsAutoRollback(back) && len(undone) == 1 && !slices.ContainsFunc(undone[0].Leaves, isAtFault)
 }
 
 // A Retry is a run that repeats a version which --rollback-all undid for another host's sake. Only the commit is new, so
@@ -122,7 +123,7 @@ func limitToCommit(b Bar, back, undone *state.Revision) Bar {
 }
 
 // leavesWithUndoneSource lists the leaves that would advance to a git commit or an image that the given rollback undid.
-func leavesWithUndoneSource(p *plan.Plan, j historyReader, back *state.Revision) (leaves []string, err error) {
+func leavesWithUndoneSource(p *plan.Plan, j revisions.HistoryReader, back *state.Revision) (leaves []string, err error) {
 	for c := range p.EachChange {
 		if !c.FollowsSource {
 			continue
@@ -136,7 +137,7 @@ func leavesWithUndoneSource(p *plan.Plan, j historyReader, back *state.Revision)
 				continue
 			}
 			var undone struct{ Commit string }
-			repeatsImage, imagesErr := bringsBackImage(&c.Change, s)
+			repeatsImage, imagesErr := revisions.BringsBackImage(&c.Change, s)
 			if err := cmp.Or(json.Unmarshal(s.Inverse, &undone), imagesErr); err != nil {
 				return nil, fmt.Errorf("read the rollback of %s: %w", c.Key, err)
 			}
@@ -150,37 +151,39 @@ func leavesWithUndoneSource(p *plan.Plan, j historyReader, back *state.Revision)
 
 // repeatsUndoneVersion reports whether the scroll matches one of the undone revisions, and has not been applied since.
 // Comparing digests is not enough: editing a comment changes the digest, but creates no revision.
-func repeatsUndoneVersion(j historyReader, scroll *scrolls.Scroll, digest string, undone, since []*state.Revision) (bool, error) {
+func repeatsUndoneVersion(j revisions.HistoryReader, scroll *scrolls.Scroll, digest string, undone, since []*state.Revision) (bool, error) {
 	wanted := map[scrolls.Key]scrolls.ContentID{}
 	for _, g := range scroll.Glyphs() {
 		wanted[g.Key] += port.CID(g)
 	}
-	declares := func(rev *state.Revision) bool { return maps.Equal(contentIDs(rev), wanted) }
+	declares := func(rev *state.Revision) bool { return maps.Equal(revisions.ContentIDs(rev), wanted) }
 	was, err := findRevision(j, undone, func(rev *state.Revision) bool {
 		// A revision lacks the changes of its failed leaves. So it declares the same as a scroll that reverts only the mistake.
-		isUndoneForFailedLeaf := isAutoRollback(since[0]) && slices.ContainsFunc(rev.Leaves, func(l state.LeafOutcome) bool { return l.Outcome == RolledBack })
+		isUndoneForFailedLeaf := revisions.IsAutoRollback(since[0]) && slices.ContainsFunc(rev.Leaves, func(l state.LeafOutcome) bool { return l.Outcome == RolledBack })
 		hasSameDigest := digest != "" && rev.Run.Digest == digest
 		return hasSameDigest || (declares(rev) && !isUndoneForFailedLeaf)
 	})
 	if was == nil {
 		return false, err
 	}
-	again, err := findRevision(j, since, func(rev *state.Revision) bool { return declares(rev) || maps.Equal(contentIDs(rev), contentIDs(was)) })
+	again, err := findRevision(j, since, func(rev *state.Revision) bool {
+		return declares(rev) || maps.Equal(revisions.ContentIDs(rev), revisions.ContentIDs(was))
+	})
 	return again == nil && err == nil, err
 }
 
 // uncorrectedLeaves returns the leaves that a rollback changed, if the scroll still declares them and their
 // dependencies as it did before the rollback. This keeps an unrelated commit from applying them again. The lineage's
 // revisions are passed in two slices, split so that since[0] is the rollback.
-func uncorrectedLeaves(j historyReader, scroll *scrolls.Scroll, earlier, since []*state.Revision) ([]string, error) {
-	revs := revisionList{j, earlier}
-	runs, err := revs.undoableRuns(1, Selection{})
-	release := cmp.Or(ChooseRollback([]*PastRuns{{Undoable: runs}}, nil).Release...)
+func uncorrectedLeaves(j revisions.HistoryReader, scroll *scrolls.Scroll, earlier, since []*state.Revision) ([]string, error) {
+	revs := revisions.List{j, earlier}
+	runs, err := revs.UndoableRuns(1, revisions.Selection{})
+	release := cmp.Or(revisions.ChooseRollback([]*revisions.PastRuns{{Undoable: runs}}, nil).Release...)
 	if err != nil || release == nil {
 		return nil, err
 	}
 	isFailed := func(l state.LeafOutcome) bool { return l.Outcome != Settled && l.Outcome != Skipped }
-	if slices.ContainsFunc(revs.get(release.Revision).Leaves, isFailed) {
+	if slices.ContainsFunc(revs.Get(release.Revision).Leaves, isFailed) {
 		return nil, nil // the correction may be in the failed leaf, which the rollback did not change
 	}
 	undone, err1 := readLeafVersions(j, earlier[len(earlier)-1])
@@ -213,7 +216,7 @@ func uncorrectedLeaves(j historyReader, scroll *scrolls.Scroll, earlier, since [
 // leafVersions maps the path of each leaf to the content ids of its glyphs.
 type leafVersions map[string]map[scrolls.Key]scrolls.ContentID
 
-func readLeafVersions(j historyReader, listed *state.Revision) (leafVersions, error) {
+func readLeafVersions(j revisions.HistoryReader, listed *state.Revision) (leafVersions, error) {
 	rev, err := j.Revision(listed.Lineage, listed.Number)
 	if err != nil {
 		return nil, err
@@ -239,7 +242,7 @@ func (v leafVersions) equalFor(other leafVersions, leaves ...string) bool {
 }
 
 // findRevision loads the revisions in full, newest first, and returns the first match, or nil.
-func findRevision(j historyReader, all []*state.Revision, matches func(*state.Revision) bool) (*state.Revision, error) {
+func findRevision(j revisions.HistoryReader, all []*state.Revision, matches func(*state.Revision) bool) (*state.Revision, error) {
 	for _, listed := range slices.Backward(all) {
 		if rev, err := j.Revision(listed.Lineage, listed.Number); err != nil || matches(rev) {
 			return rev, err

@@ -10,6 +10,7 @@ import (
 	"time"
 	"unicode"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/port"
 	"golem/reconcilers/upgrade"
 	"golem/reconcilers/verify/checks"
@@ -174,7 +175,7 @@ func blockUpgrade(rev *state.Revision, was *upgrade.Record, upgradedSince map[st
 			return leavesWithWork(pl.plan), nil
 		},
 	}
-	block.refusal = port.WithHint("upgrade: "+block.Reason, block.hint)
+	block.refusal = phrases.WithHint("upgrade: "+block.Reason, block.hint)
 	return block
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"golem/apply/addresses"
+	"golem/apply/revisions"
 	"golem/plan"
 	"golem/plan/firstboot"
 	"golem/reconcilers/data/checkpoint"
@@ -65,19 +66,19 @@ func (pl *planner) planOnce(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var target *Target
+	var target *revisions.Target
 	if pl.Back != nil {
 		back := *pl.Back
 		back.Choice = pl.Choice
 		if target, err = FindTargetOn(pl.Host, pl.Journal, pl.Lineage, back, false); err != nil {
 			return err
 		}
-		pl.move = target.move
+		pl.move = target.Move
 		if pl.Lineage != port.UpgradeLineage || pl.Scroll == nil {
 			pl.Scroll = target.Scroll
 		}
 		// Skip drift repair if the failed run left nothing to undo: a repair would hide the failure from golem status.
-		pl.NoObserve = pl.NoObserve || target.failureNote != ""
+		pl.NoObserve = pl.NoObserve || target.FailureNote != ""
 		if pl.Loaded != nil {
 			pl.Loaded(pl.Scroll)
 		}
@@ -166,7 +167,7 @@ func (pl *planner) refreshReconcilers(ctx context.Context, w *port.World, snap *
 
 // buildPlan calls plan.Make, and sets up pl.world for the execution. With Options.Try it then runs eligible commands in
 // a sandbox, and plans again with their results.
-func (pl *planner) buildPlan(ctx context.Context, w *port.World, snap *state.Snapshot, target *Target) error {
+func (pl *planner) buildPlan(ctx context.Context, w *port.World, snap *state.Snapshot, target *revisions.Target) error {
 	p, err := plan.Make(plan.Input{
 		Context: ctx,
 		Scroll:  pl.Scroll, Policies: pl.Policies, Lineage: pl.Lineage, Source: pl.Run.Source, Host: pl.HostName, Snapshot: snap, World: w,
@@ -189,7 +190,7 @@ func (pl *planner) buildPlan(ctx context.Context, w *port.World, snap *state.Sna
 	pl.world.Applying = true
 	if target != nil {
 		pl.world.RollsBack, pl.world.TakenBack = true, target.Since
-		if note := target.failureNote; note != "" {
+		if note := target.FailureNote; note != "" {
 			p.Notes, pl.report.Notes = append(p.Notes, note), []string{note}
 		}
 	}
@@ -216,7 +217,7 @@ func (pl *planner) buildPlan(ctx context.Context, w *port.World, snap *state.Sna
 }
 
 // noteRollbackToPart adds a note if a rollback undoes no edit of the scroll, but the run that completed it.
-func (pl *planner) noteRollbackToPart(target *Target) error {
+func (pl *planner) noteRollbackToPart(target *revisions.Target) error {
 	isEarlierRevision := target != nil && target.Revision != 0 && target.Revision != pl.plan.Revision
 	if !isEarlierRevision || pl.Lineage == port.UpgradeLineage {
 		return nil
@@ -310,7 +311,7 @@ func checkSaved(j *state.Journal, lineage string, saved *Saved) (diff savedDiff,
 	if snap.Pending != nil && len(diff.reasons) > 0 {
 		return diff, &plan.StaleError{Why: diff.reasons}
 	}
-	return diff, checkNonePending(snap)
+	return diff, CheckNonePending(snap)
 }
 
 // compareSaved returns a plan.StaleError if the new plan differs from the saved one. planErr is the error from

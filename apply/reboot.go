@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -52,7 +53,7 @@ func RebootReasons(h *host.Host) (why []string, err error) {
 	}
 	kernels, err := facts.NewKernels(h, checks.Uptime(h))
 	if len(kernels) > 0 {
-		why = append(why, "kernel "+port.AndList(kernels)+" was installed since it booted")
+		why = append(why, "kernel "+phrases.AndList(kernels)+" was installed since it booted")
 	}
 	return why, err
 }
@@ -138,7 +139,7 @@ func (r *Rebooter) Note(report *Report, planned []string) (why []string, err err
 		why = planned
 	}
 	if len(why) == 0 {
-		return nil, clearStepLogs(r.Journal, r.Host)
+		return nil, ClearStepLogs(r.Journal, r.Host)
 	}
 	if pending, err := r.pendingReboot(); err != nil || pending != nil {
 		return why, err // reuse the pending reboot: this run changed nothing, so a failed check undoes the earlier run
@@ -174,7 +175,7 @@ func (r *Rebooter) Note(report *Report, planned []string) (why []string, err err
 func (r *Rebooter) Arm(ctx context.Context, program string, args ...string) error {
 	snap, err := r.Journal.Outline()
 	if err == nil {
-		err = checkNonePending(snap)
+		err = CheckNonePending(snap)
 	}
 	if err != nil {
 		return err
@@ -184,7 +185,7 @@ func (r *Rebooter) Arm(ctx context.Context, program string, args ...string) erro
 		return err
 	}
 	if due == nil {
-		return port.WithHint("reboot: another run came between this one and its reboot", "run the command again")
+		return phrases.WithHint("reboot: another run came between this one and its reboot", "run the command again")
 	}
 	if due.Before, err = r.healthBeforeReboot(ctx, due); err != nil {
 		return fmt.Errorf("run the checks before the reboot: %w", err)
@@ -295,7 +296,7 @@ func (r *Rebooter) checkFirstBoot(ctx context.Context, reboot *rebootEntry) erro
 	case err != nil:
 		return err
 	case len(reboot.Failures) == 0:
-		return errors.Join(r.saveOutcome(reboot, RebootPassed), clearStepLogs(r.Journal, r.Host))
+		return errors.Join(r.saveOutcome(reboot, RebootPassed), ClearStepLogs(r.Journal, r.Host))
 	case len(reboot.Failures) == 1 && wasSkipped:
 		reboot.NotUndone = "GRUB did not begin the trial, so the next reboot boots the new kernel without one"
 		return r.saveOutcome(reboot, Failed)
@@ -332,7 +333,7 @@ func (r *Rebooter) whyNoRollback(reboot *rebootEntry, rev *state.Revision) (stri
 	}
 	steps, err := r.Journal.StepsOf(reboot.Run)
 	if why := whyIrreversible(steps); why != nil {
-		return why.Error() + "; " + port.HintOf(why), nil
+		return why.Error() + "; " + phrases.HintOf(why), nil
 	}
 	return "", err
 }
@@ -372,7 +373,7 @@ func (r *Rebooter) checkSecondBoot(ctx context.Context, reboot *rebootEntry) err
 	}
 	reboot.StillFailing, reboot.StillFailingChecks, reboot.Checks = failureLines(failures), checkNames(failures), passed
 	reboot.Outcome = RolledBack
-	return errors.Join(r.save(), r.rememberBreaks(reboot, failures), clearStepLogs(r.Journal, r.Host))
+	return errors.Join(r.save(), r.rememberBreaks(reboot, failures), ClearStepLogs(r.Journal, r.Host))
 }
 
 // rememberBreaks journals the checks that stay broken after the reboot of a run.

@@ -206,3 +206,22 @@ func (r *Reboot) HostFailures() []HostFailure {
 func (r *Reboot) Text() string {
 	return strings.Join(append([]string{r.Result()}, r.Causes()...), "\n")
 }
+
+// RenameLineage renames a scroll in the journal, and in the log of reboots.
+func RenameLineage(j *state.Journal, old, name string) error {
+	reboots, err := readRebootLog(j)
+	if err != nil {
+		return err
+	}
+	for _, r := range reboots {
+		if r.Lineage == old {
+			r.Lineage = name
+		}
+	}
+	return j.Do(func(tx *state.Tx) error {
+		if err := tx.RenameLineage(old, name); err != nil || len(reboots) == 0 {
+			return err
+		}
+		return reboots.write(tx)
+	})
+}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -73,6 +74,12 @@ func newRecoverer(o Options, events *emitter) *recoverer {
 	}
 }
 
+// RecoverQuietly is the part of Recover that must precede an edit of the journal. An undo that fails again is no error.
+func RecoverQuietly(ctx context.Context, o Options) error {
+	_, err := newRecoverer(o, newEmitter(o)).recover(ctx)
+	return err
+}
+
 // Recover recovers an interrupted run, and retries failed undos. It returns nil if there was nothing to recover.
 func Recover(ctx context.Context, o Options) (*Recovered, error) {
 	rc := newRecoverer(o, newEmitter(o))
@@ -122,7 +129,7 @@ func (rc *recoverer) recover(ctx context.Context) (*Recovered, error) {
 		return nil, err
 	}
 	if !snap.Unsettled() {
-		return nil, errors.Join(rc.cleanUpCheckpoints(ctx), clearStepLogs(rc.journal, rc.host))
+		return nil, errors.Join(rc.cleanUpCheckpoints(ctx), ClearStepLogs(rc.journal, rc.host))
 	}
 	defer rc.events.beginActivity(Activity{What: "undoing what an interrupted run left"})()
 	var r *Recovered
@@ -134,7 +141,7 @@ func (rc *recoverer) recover(ctx context.Context) (*Recovered, error) {
 		r, err = rc.retryFailedUndos(ctx, snap, r)
 	}
 	if err == nil {
-		err = errors.Join(rc.cleanUpCheckpoints(ctx), clearStepLogs(rc.journal, rc.host))
+		err = errors.Join(rc.cleanUpCheckpoints(ctx), ClearStepLogs(rc.journal, rc.host))
 	}
 	if err != nil {
 		return nil, &TouchedError{err}
@@ -292,7 +299,7 @@ func (r *Recovered) Sentence() string {
 		text = fmt.Sprintf("Undone now, after an earlier run could not: %s.", strings.Join(r.Owed, ", "))
 	}
 	if leaves := r.interruptedLeaves(); len(leaves) > 0 {
-		where = " in " + port.AndList(leaves)
+		where = " in " + phrases.AndList(leaves)
 	}
 	if r.Command != "" {
 		text = fmt.Sprintf("Recovered: the %s of %s was interrupted; %d of its glyphs%s undone, as revision %d of %s.",
@@ -383,6 +390,6 @@ func Restored(j *state.Journal) ([]string, error) {
 		}
 		slices.Sort(unknown)
 		rev := &state.Revision{Lineage: dead.Run.Lineage, Run: dead.Run, Outcome: outcomePartial, Leaves: leaves}
-		return commitWithOldSettings(tx, j, rev, snap.Revision(dead.Run.Lineage))
+		return CommitWithOldSettings(tx, j, rev, snap.Revision(dead.Run.Lineage))
 	})
 }

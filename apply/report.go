@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -33,7 +34,7 @@ const (
 // The outcomes of a run, in addition to Settled and RolledBack.
 const (
 	outcomePartial   state.Outcome = "partial"
-	outcomeRecovered state.Outcome = "recovered" // the run crashed
+	outcomeRecovered               = state.Recovered
 )
 
 // A Report describes a run: its plan, and the outcome of each leaf.
@@ -290,7 +291,7 @@ func (r *Report) addFailure(leaf string, err error) {
 		f.attemptCause, _ = splitDiagnostics(attempt.failure)
 	}
 	if !Interrupted(err) {
-		f.Hint = port.HintOf(err)
+		f.Hint = phrases.HintOf(err)
 	}
 	if r.secrets != nil {
 		f.redact(r.secrets)

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"golem/internal/pattern"
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -289,7 +290,7 @@ func HostTableWith(out *plan.Printer, runs []HostRun, hintFor func(hint string, 
 				hosts = hosts[:len(hosts)-1]
 			}
 		}
-		err = errors.Join(err, out.Printf("\n"), out.Say("%s", plan.Printable(f.format(port.AndList(hosts)))))
+		err = errors.Join(err, out.Printf("\n"), out.Say("%s", plan.Printable(f.format(phrases.AndList(hosts)))))
 		if f.Point != "" {
 			err = errors.Join(err, out.Say("  %s", plan.Printable(f.Point)))
 		}

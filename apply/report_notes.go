@@ -3,7 +3,7 @@ package apply
 import (
 	"strings"
 
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 	"golem/reconcilers/system/apparmor"
 	"golem/reconcilers/verify/effect"
 )
@@ -28,7 +28,7 @@ func (e *engine) addClosingNotes() {
 	notes := e.Host.Unanswered.Take(append(failures, r.Notes...)...)
 	notes = append(append(notes, apparmor.Of(e.Host).Unloaded()...), kernel.Kills()...)
 	if err := e.Host.Run.Unlabelled; err != nil {
-		notes = append(notes, "golem could not "+err.Error()+". To correct that, "+port.HintOf(err)+".")
+		notes = append(notes, "golem could not "+err.Error()+". To correct that, "+phrases.HintOf(err)+".")
 	}
 	redactEach(&e.Host.Secrets, notes)
 	r.Notes = append(r.Notes, notes...)

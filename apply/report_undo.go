@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"golem/apply/revisions"
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/port"
 	"golem/reconcilers/upgrade"
@@ -41,7 +43,7 @@ func (r *Report) addUndoResult(u *undoRequest) {
 func (r *Report) addUnfinishedRemovals(leaf string, steps []*state.Step) {
 	for _, s := range steps {
 		if s.NotRestored && s.After == nil {
-			left := port.WithHint(s.Stays, "golem no longer manages it; remove that yourself, unless it is meant to stay")
+			left := phrases.WithHint(s.Stays, "golem no longer manages it; remove that yourself, unless it is meant to stay")
 			r.markNotUndone(leaf, s)
 			r.addFailure(leaf, &stepError{keyOfStep(s), &notUndoneError{left}})
 		}
@@ -188,7 +190,7 @@ func (r *Report) writeBrokenChecks(out *plan.Printer, b *strings.Builder) {
 	if len(r.Worse) > 0 {
 		list("The host is worse than before this run:", r.Worse)
 		if changed := r.leavesThatStay(); len(changed) > 0 && r.Plan.Upgrade == nil {
-			write(0, "The changes of "+port.AndList(changed)+" stay.")
+			write(0, "The changes of "+phrases.AndList(changed)+" stay.")
 			for _, way := range rollbackHints(r.Name, r.Revision, r.Leaves) {
 				write(0, "hint: "+way)
 			}
@@ -215,7 +217,7 @@ func rollbackHints(name string, revision int, leaves []*LeafReport) (ways []stri
 		first = min(first, cmp.Or(l.UnprovenSince, first))
 	}
 	if changes > repairs || first < revision {
-		ways = append(ways, "to roll the run back: "+undoCommand(name, first-1))
+		ways = append(ways, "to roll the run back: "+revisions.UndoCommand(name, first-1))
 	}
 	if repairs > 0 {
 		ways = append(ways, "a rollback undoes no repair: correct the scroll; golem backups list has the files that were overwritten")

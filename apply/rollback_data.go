@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 
+	"golem/apply/revisions"
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/backup"
 	"golem/reconcilers/data/checkpoint"
@@ -21,88 +23,88 @@ import (
 // the data. It then plans again, so that the ordinary run restores the code and starts the services.
 
 // FindTargetOn is FindTarget for a rollback that may restore data, too.
-func FindTargetOn(on *host.Host, journal checkpointReader, lineage string, back Back, interrupted bool) (*Target, error) {
+func FindTargetOn(on *host.Host, journal revisions.CheckpointReader, lineage string, back revisions.Back, interrupted bool) (*revisions.Target, error) {
 	if !back.WithData {
 		return findTargetWithoutData(on, journal, lineage, back, interrupted)
 	}
-	h, err := readCheckpointHistory(journal, on, lineage)
+	h, err := revisions.ReadCheckpointHistory(journal, on, lineage)
 	if err != nil {
 		return nil, err
 	}
-	h = h.limitedTo(cmp.Or(back.Choice, &plan.Choice{}).Targets...)
-	m, note := back.move, ""
+	h = h.LimitedTo(cmp.Or(back.Choice, &plan.Choice{}).Targets...)
+	m, note := back.Move, ""
 	if m == nil {
-		if m, note, err = h.newMove(back); err != nil {
+		if m, note, err = newMove(h, back); err != nil {
 			return nil, err
 		}
 	}
 	t := upgradeTarget(m)
 	if lineage != port.UpgradeLineage {
-		if t, err = FindTarget(journal, lineage, Back{To: m.Code}, interrupted); err != nil {
+		if t, err = revisions.FindTarget(journal, lineage, revisions.Back{To: m.Code}, interrupted); err != nil {
 			return nil, err
 		}
 	}
-	if t.failureNote = note; note != "" {
+	if t.FailureNote = note; note != "" {
 		return t, nil
 	}
-	if t.move = m; m.Phase != "" {
+	if t.Move = m; m.Phase != "" {
 		return t, nil
 	}
-	return t, h.listExtras(on, m)
+	return t, listExtras(h, on, m)
 }
 
 // findTargetWithoutData is FindTarget. After a failed migration it recommends the checkpoint, since older code would not help.
-func findTargetWithoutData(on *host.Host, journal checkpointReader, lineage string, back Back, interrupted bool) (*Target, error) {
-	t, err := FindTarget(journal, lineage, back, interrupted)
-	if err != nil || t.failureNote == "" {
+func findTargetWithoutData(on *host.Host, journal revisions.CheckpointReader, lineage string, back revisions.Back, interrupted bool) (*revisions.Target, error) {
+	t, err := revisions.FindTarget(journal, lineage, back, interrupted)
+	if err != nil || t.FailureNote == "" {
 		return t, err
 	}
-	h, err := readCheckpointHistory(journal, on, lineage)
+	h, err := revisions.ReadCheckpointHistory(journal, on, lineage)
 	if err != nil {
 		return nil, err
 	}
-	open, err := h.openAttempts()
+	open, err := h.OpenAttempts()
 	if len(open) > 0 {
-		t.failureNote = "The newest run failed and changed nothing that is declared, so it left no code to roll back. " + h.describeWayBack(open)
+		t.FailureNote = "The newest run failed and changed nothing that is declared, so it left no code to roll back. " + h.DescribeWayBack(open)
 	}
 	return t, err
 }
 
 // newMove returns the move for --data or --data-from. If no data has to move, note says why.
-func (h checkpointHistory) newMove(back Back) (m *checkpoint.Move, note string, err error) {
-	sources, isDone, err := h.choose(back)
+func newMove(h revisions.CheckpointHistory, back revisions.Back) (m *checkpoint.Move, note string, err error) {
+	sources, isDone, err := h.Choose(back)
 	if err != nil {
 		return nil, "", err
 	}
 	first := sources[0]
 	m = &checkpoint.Move{
-		Scroll: h.lineage, Revision: h.newest() + 1, Code: h.data.CodeOf(first), Sources: sources, Targets: h.targets, NeedsName: h.hasOthers,
+		Scroll: h.Lineage, Revision: h.Newest() + 1, Code: h.Data.CodeOf(first), Sources: sources, Targets: h.Targets, NeedsName: h.HasOthers,
 	}
-	goesBackWhole := m.Code > 0 && len(h.targets) == 0
+	goesBackWhole := m.Code > 0 && len(h.Targets) == 0
 	switch {
-	case !isDone && h.lineage == port.UpgradeLineage: // the checkpoints name their packages' versions
+	case !isDone && h.Lineage == port.UpgradeLineage: // the checkpoints name their packages' versions
 		m.Code = first.Code()
 		return m, "", nil
-	case isDone && goesBackWhole && isLimitedRollback(h.get(first.RestoredBy)): // the other leaves' code is left
+	case isDone && goesBackWhole && revisions.IsLimitedRollback(h.Get(first.RestoredBy)): // the other leaves' code is left
 		return m, fmt.Sprintf("Revision %d has already restored the data from before revision %d.", first.RestoredBy, first.Revision), nil
 	case isDone:
-		m.Code = h.newest()
+		m.Code = h.Newest()
 		return m, fmt.Sprintf("Revision %d has already restored the data and the code from before revision %d.", first.RestoredBy, first.Revision), nil
-	case first.Code() == 0 && m.Code == 0 && !back.namesCheckpoint():
-		return nil, "", NoEarlierRevisionError(h.lineage)
+	case first.Code() == 0 && m.Code == 0 && !back.NamesCheckpoint():
+		return nil, "", revisions.NoEarlierRevisionError(h.Lineage)
 	case m.Code == 0:
-		m.Code, m.IsDataAlone = h.newest(), true
+		m.Code, m.IsDataAlone = h.Newest(), true
 		m.Caveats = []string{"The journal has no revision with the code from before this checkpoint, so only the data is restored. The present code may migrate it again."}
 		return m, "", nil
 	}
-	m.Caveats = slices.Concat(h.describeOtherUpdates(m), h.describeLaterUpgrade(sources), h.suggestTarget(m))
+	m.Caveats = slices.Concat(h.DescribeOtherUpdates(m), h.DescribeLaterUpgrade(sources), h.SuggestTarget(m))
 	return m, "", nil
 }
 
 // listExtras sets the checkpoints whose room a move may use: all extra ones that the plan neither restores nor recommends.
-func (h checkpointHistory) listExtras(on *host.Host, m *checkpoint.Move) error {
-	r, err := history.ReadRetention(h.journal, checkpoint.StoreOn(on))
-	needed := slices.Concat(m.Sources, h.otherUpdates(m))
+func listExtras(h revisions.CheckpointHistory, on *host.Host, m *checkpoint.Move) error {
+	r, err := history.ReadRetention(h.Journal, checkpoint.StoreOn(on))
+	needed := slices.Concat(m.Sources, h.OtherUpdates(m))
 	m.Extras = slices.DeleteFunc(r.Extras, func(extra *checkpoint.Checkpoint) bool {
 		return slices.ContainsFunc(needed, func(c *checkpoint.Checkpoint) bool { return c.ID == extra.ID })
 	})
@@ -143,11 +145,11 @@ func (e *engine) moveData(ctx context.Context) (context.Context, error) {
 	for _, c := range m.Sources {
 		e.mover.waiting = append(e.mover.waiting, c.Leaf)
 	}
-	for _, leaf := range leavesOf(m.Sources) {
+	for _, leaf := range revisions.LeavesOf(m.Sources) {
 		e.mover.downgraded = append(e.mover.downgraded, downgradedServices(e.plan, leaf)...)
 	}
 	approved := e.planResult
-	e.Back = &Back{WithData: true, move: m}
+	e.Back = &revisions.Back{WithData: true, Move: m}
 	if err := e.makePlan(ctx); err != nil {
 		e.planResult = approved
 		return ctx, err
@@ -190,7 +192,7 @@ func (e *engine) beginMove(ctx context.Context, m *checkpoint.Move) error {
 }
 
 func unfinishedMoveError(err error) error {
-	return &TouchedError{port.WrapWithHint(err, "the services stay stopped until the data is whole; mend that, and run golem recover")}
+	return &TouchedError{phrases.WrapWithHint(err, "the services stay stopped until the data is whole; mend that, and run golem recover")}
 }
 
 // startAfter starts the services that the plan has not started, once the code of each checkpoint's leaf is in place.
@@ -264,7 +266,7 @@ func (m *dataMover) describeResult() string {
 	}
 	result := "The data is restored"
 	if len(lacking) > 0 {
-		result = "Only a part of the data is restored, without " + port.AndList(lacking)
+		result = "Only a part of the data is restored, without " + phrases.AndList(lacking)
 	}
 	if m.IsDataAlone {
 		result += ", but not its code"
@@ -302,7 +304,7 @@ func (e *engine) returnToPresentData(ctx context.Context, runErr error) error {
 	case err != nil:
 		return &TouchedError{errors.Join(runErr, err)}
 	case runErr != nil:
-		return &TouchedError{port.WrapWithHint(runErr, note)}
+		return &TouchedError{phrases.WrapWithHint(runErr, note)}
 	}
 	return nil
 }
@@ -313,7 +315,7 @@ func runMove(ctx context.Context, outer Options, events *emitter, m *checkpoint.
 	run.Digest, run.Checkout = "", state.Checkout{}
 	e := newEngine(Options{
 		Journal: outer.Journal, Host: outer.Host, HostName: outer.HostName, Policies: outer.Policies, Now: outer.Now, Run: run,
-		Lineage: m.Scroll, Back: &Back{WithData: true, move: m}, Choice: plan.MakeChoice(m.Targets, nil),
+		Lineage: m.Scroll, Back: &revisions.Back{WithData: true, Move: m}, Choice: plan.MakeChoice(m.Targets, nil),
 		Approve: func(*plan.Plan) (bool, error) { return true, nil },
 	})
 	e.events = events

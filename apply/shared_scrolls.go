@@ -2,9 +2,10 @@ package apply
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
+	"strings"
 
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -60,42 +61,25 @@ func (x *executor) storeSources(g *scrolls.Glyph) error {
 	return nil
 }
 
-// holderToForget returns a managed key as the lineage holds it that should forget it, or false if none should. name is
-// needed only if several lineages declare the key.
-func holderToForget(snap *state.Snapshot, key scrolls.Key, name string) (state.Applied, bool, error) {
-	a, ok := snap.InForce(key)
-	if !ok {
-		return a, false, nil
-	}
-	holders := snap.Holders(a)
-	if owed := OwedOf(snap, key); len(owed) > 0 && slices.ContainsFunc(owed[0].Glyphs, state.StepGlyph.CrossesLineages) {
-		return a, false, nil // dropping the failed undo must not take the key from another scroll
-	}
-	switch at := slices.IndexFunc(holders, func(h state.Applied) bool { return h.Lineage == name }); {
-	case at >= 0:
-		return holders[at], true, nil
-	case len(holders) > 1:
-		return a, false, port.WithHint(fmt.Sprintf("forget %s: the scrolls %s share it", key, lineagesOf(holders)),
-			"name the one that should forget it, like --name "+holders[0].Lineage)
-	case name != "":
-		return a, false, port.WithHint(fmt.Sprintf("forget %s: the scroll %q does not manage it, but %q does", key, name, a.Lineage),
-			"golem state list shows the keys of each scroll")
-	}
-	return a, true, nil
-}
-
-func lineagesOf(holders []state.Applied) string {
+func LineagesOf(holders []state.Applied) string {
 	var names []string
 	for _, a := range holders {
 		names = append(names, host.Quoted(a.Lineage))
 	}
-	return port.AndList(names)
+	return phrases.AndList(names)
 }
 
-// withoutOwnShares returns the merged glyph of the other scrolls that declare a key, or nil if there are none.
-func withoutOwnShares(a state.Applied) *scrolls.Glyph {
-	if !a.Glyph.HasForeignShare() {
-		return nil
-	}
-	return scrolls.Sum{Kind: &port.KindOf(a.Glyph.Kind).Kind, Was: a.Glyph}.Next(a.Glyph, nil, a.Leaves())
+// OwedOf lists the steps on a key that earlier runs failed to undo, oldest first.
+func OwedOf(snap *state.Snapshot, key scrolls.Key) []*state.Step {
+	return slices.DeleteFunc(slices.Clone(snap.Owed), func(s *state.Step) bool {
+		return !slices.ContainsFunc(s.Glyphs, func(g state.StepGlyph) bool { return g.Key == key }) &&
+			(len(s.Glyphs) > 0 || !NamesResource(s.Sort, s.Resource, key))
+	})
+}
+
+// NamesResource reports whether name refers to a resource, as "resource" or as "kind:resource".
+func NamesResource(sort, resource string, name scrolls.Key) bool {
+	kind, rest, _ := strings.Cut(string(name), ":")
+	isOfSort := port.KindOf(kind) != nil && port.KindOf(kind).Sort == sort
+	return string(name) == resource || (rest == resource && isOfSort)
 }

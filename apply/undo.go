@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -198,9 +199,9 @@ func (u *undoRequest) isComplete() bool {
 func (u *undoRequest) describeLeftover(s *state.Step) string {
 	switch why := u.irreversible[s]; {
 	case slices.Contains(u.redone, s):
-		return strings.TrimSuffix(string(keyOfStep(s))+": "+why.Error()+"; "+port.HintOf(why), "; ")
-	case why != nil && port.HintOf(why) != "":
-		return why.Error() + "; " + port.HintOf(why)
+		return strings.TrimSuffix(string(keyOfStep(s))+": "+why.Error()+"; "+phrases.HintOf(why), "; ")
+	case why != nil && phrases.HintOf(why) != "":
+		return why.Error() + "; " + phrases.HintOf(why)
 	case why != nil:
 		return why.Error()
 	case u.leftovers[s] != nil:

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/port"
 	"golem/reconcilers/upgrade"
@@ -28,7 +29,7 @@ type irreversibleError struct{ failure, why error }
 func (e *irreversibleError) Error() string { return errorMessage(e.failure) + "\n" + e.why.Error() }
 
 // Hint lists the user's options.
-func (e *irreversibleError) Hint() string { return port.HintOf(e.why) }
+func (e *irreversibleError) Hint() string { return phrases.HintOf(e.why) }
 
 // upgradeGaps returns a failure for each apt source and each group of packages that an upgrade left out. u may be nil.
 func upgradeGaps(u *port.Upgrade) (all []HostFailure) {

@@ -3,6 +3,7 @@ package apply
 import (
 	"cmp"
 
+	"golem/apply/revisions"
 	"golem/plan"
 	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/upgrade"
@@ -23,6 +24,6 @@ func setVersions(p *plan.Plan, checkpoints ...*checkpoint.Checkpoint) {
 
 // upgradeTarget returns the target for a move of an upgrade's checkpoints. Only a recovery uses its scroll: any other run has
 // one with the host's settings.
-func upgradeTarget(m *checkpoint.Move) *Target {
-	return &Target{Revision: m.Code, Scroll: upgrade.Scroll(upgrade.Wish{Back: true}, scrolls.BuiltinPolicy)}
+func upgradeTarget(m *checkpoint.Move) *revisions.Target {
+	return &revisions.Target{Revision: m.Code, Scroll: upgrade.Scroll(upgrade.Wish{Back: true}, scrolls.BuiltinPolicy)}
 }

@@ -20,8 +20,8 @@ import (
 	"golem/commands/ui"
 	"golem/docs"
 	"golem/internal/pattern"
+	"golem/internal/phrases"
 	"golem/plan"
-	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -127,7 +127,7 @@ func explain(_ context.Context, env *command.Env) error {
 	}
 	if text == "" {
 		known := slices.Concat(command.KindNames(), slices.Collect(maps.Keys(help.KeywordHeadings())), help.Topics(), scrolls.FunctionNames())
-		return port.WithHint(fmt.Sprintf("explain: there is no kind %q", name), command.DidYouMean(name, known, "golem explain lists the kinds there are"))
+		return phrases.WithHint(fmt.Sprintf("explain: there is no kind %q", name), command.DidYouMean(name, known, "golem explain lists the kinds there are"))
 	}
 	if width := ui.TerminalWidth(env.UI.Stdout); width > 0 {
 		text = help.LayOutPage(text, max(width, 40))

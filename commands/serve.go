@@ -12,7 +12,7 @@ import (
 	"golem/commands/fleet"
 	"golem/commands/load"
 	"golem/commands/ui"
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 	"golem/scrolls"
 )
 
@@ -94,7 +94,7 @@ func (a *app) encodeError(err error) (all []fleet.RemoteError) {
 		return all
 	}
 	redactor := a.ui.Redactor()
-	fault := fleet.RemoteError{Text: redactor.RedactMessage(err.Error()), Hint: redactor.RedactMessage(port.HintOf(err))}
+	fault := fleet.RemoteError{Text: redactor.RedactMessage(err.Error()), Hint: redactor.RedactMessage(phrases.HintOf(err))}
 	fault.IsUsageError = errors.As(err, new(*command.UsageError))
 	if diags, ok := errors.AsType[*scrolls.Diagnostics](err); ok {
 		fault.Diagnostics = diags.Told()

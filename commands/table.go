@@ -21,7 +21,7 @@ import (
 	"golem/commands/statuscmd"
 	"golem/commands/testcmd"
 	"golem/commands/varscmd"
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 )
 
 // buildCommands builds the named command, or all commands if none has that name. Building all of them takes as long as
@@ -154,7 +154,7 @@ func checkForgottenSudo(env *command.Env) error {
 	case hasOwn && isStrict:
 		env.UI.Warn("note: ", "golem "+env.Spec.Name+" covers only your own journal, and does not cover root's journal in "+rootJournalDir+". For root's runs, "+hint)
 	case isStrict:
-		return port.WithHint(env.Spec.Name+": "+problem, hint)
+		return phrases.WithHint(env.Spec.Name+": "+problem, hint)
 	case !hasOwn:
 		env.UI.Warn("note: ", problem+". To work with that, "+hint)
 	}

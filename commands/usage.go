@@ -11,7 +11,7 @@ import (
 
 	"golem/commands/command"
 	"golem/commands/help"
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 	"golem/scrolls"
 )
 
@@ -108,7 +108,7 @@ func foreignFlagHints() map[string]string {
 func unknownCommandError(c *cli.Command, name string) error {
 	err := command.Usagef(c, "there is no command %q", name)
 	if hint := foreignCommandHints()[c.FullName()+" "+name]; hint != "" {
-		return port.WithHint(err.Message, hint)
+		return phrases.WithHint(err.Message, hint)
 	}
 	var known []string
 	for _, sub := range c.VisibleCommands() {
@@ -141,10 +141,10 @@ func rewordFlagError(c *cli.Command, parseErr error) error {
 		}
 		err := command.Usagef(c, "there is no flag %s%s", dashes, name)
 		if c.Name == "exec" && dashes == "-" {
-			return port.WithHint(err.Message, "write -- before the command: golem --on @all exec -- ls -l")
+			return phrases.WithHint(err.Message, "write -- before the command: golem --on @all exec -- ls -l")
 		}
 		if hint := foreignFlagHints()[name]; hint != "" {
-			return port.WithHint(err.Message, hint)
+			return phrases.WithHint(err.Message, hint)
 		}
 		var known []string
 		for _, f := range slices.Concat(c.Flags, c.Root().Flags) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/phrases"
 	"golem/plan/layout"
 	"golem/reconcilers/backup"
 	"golem/reconcilers/data/checkpoint"
@@ -196,7 +197,7 @@ func describeCheckpoint(c port.CheckpointChange, undoCommand string, now time.Ti
 	case c.Action == port.CheckpointRestore:
 		lines = []string{fmt.Sprintf("data goes back to %s: %s", DescribeAge(c.TakenAt, now), data)}
 		if len(c.Stays) > 0 {
-			lines = append(lines, "data stays as it is: "+port.AndList(c.Stays))
+			lines = append(lines, "data stays as it is: "+phrases.AndList(c.Stays))
 		}
 		lines = append(lines, "the present data is kept: "+undoCommand+" brings it back")
 	case data == "":
@@ -205,10 +206,10 @@ func describeCheckpoint(c port.CheckpointChange, undoCommand string, now time.Ti
 		lines = []string{"takes a checkpoint first: " + data}
 	}
 	if len(c.Stops) > 0 {
-		lines = append(lines, strings.Replace("stops meanwhile: "+port.AndList(c.Stops), " "+string(c.Key), " all its services", 1))
+		lines = append(lines, strings.Replace("stops meanwhile: "+phrases.AndList(c.Stops), " "+string(c.Key), " all its services", 1))
 	}
 	if c.Action == port.CheckpointTake && len(c.Stays) > 0 {
-		lines = append(lines, "data stays outside it: "+port.AndList(c.Stays))
+		lines = append(lines, "data stays outside it: "+phrases.AndList(c.Stays))
 	}
 	return lines
 }

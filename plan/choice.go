@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 
+	"golem/internal/phrases"
 	"golem/plan/firstboot"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -110,7 +111,7 @@ func validatePatterns(flag string, patterns []string, scroll *scrolls.Scroll, al
 		if like := scrolls.Likeliest(pattern, known); like != "" {
 			hint = "did you mean " + like + "? golem state list shows the keys that golem manages"
 		}
-		return port.WithHint(fmt.Sprintf("%s %q: there is no such key or leaf", flag, pattern), hint)
+		return phrases.WithHint(fmt.Sprintf("%s %q: there is no such key or leaf", flag, pattern), hint)
 	}
 	return nil
 }

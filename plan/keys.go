@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -135,7 +136,7 @@ func (d *KeyDoc) Text(out *Printer) error {
 		where = "leaves " + d.joinLeaves()
 	}
 	if len(d.SharedWith) > 0 {
-		where += "; shared with " + port.AndList(d.SharedWith)
+		where += "; shared with " + phrases.AndList(d.SharedWith)
 	}
 	fmt.Fprintf(b, "%s\n", out.width.LabeledText(Printable(d.Key), fmt.Sprintf("%s@%d, %s", Printable(d.Lineage), d.Revision, Printable(where)), 0))
 	for _, name := range slices.Sorted(maps.Keys(d.Attrs)) {

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/plan/firstboot"
 	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/port"
@@ -316,7 +317,7 @@ func (pl *planner) selectGlyphs() {
 		if lineage, taken := others[g.Key]; taken {
 			pl.addDiagnostic(g, scrolls.Problem{
 				Summary: "Key belongs to another scroll",
-				Detail: string(g.Key) + ` is managed by the scroll "` + lineage + "\". Scrolls can share only " + port.AndList(kindsThatScrollsShare) + ". " +
+				Detail: string(g.Key) + ` is managed by the scroll "` + lineage + "\". Scrolls can share only " + phrases.AndList(kindsThatScrollsShare) + ". " +
 					"Remove it there first, or leave it out here.",
 			}, nil)
 		}
@@ -365,7 +366,7 @@ func (pl *planner) addTurnError(r port.Request, err error) {
 	}
 	g, other := r.Set[0], (*scrolls.Glyph)(nil)
 	p := scrolls.Problem{Attr: "path", Summary: "Glyph cannot be applied here", Detail: port.Sentence(err)}
-	if hint := port.HintOf(err); hint != "" {
+	if hint := phrases.HintOf(err); hint != "" {
 		p.Detail += " " + port.Sentence(errors.New(hint))
 	}
 	if attrErr, ok := errors.AsType[*port.AttrError](err); ok {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -43,7 +44,7 @@ func (pl *planner) checkProtection() {
 	if len(removed) == 1 {
 		format = "%s is protected, and this would remove it"
 	}
-	pl.problems.replaceUnplaced(port.WithHint(
+	pl.problems.replaceUnplaced(phrases.WithHint(
 		fmt.Sprintf("plan: "+format, strings.Join(removed, ", ")),
 		"protection outlasts the block: declare it without protect, apply that, and then remove it",
 	))

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/upgrade"
@@ -40,7 +41,7 @@ func (r *Recovery) describe() string {
 	if r.affectsOnlyOtherScrolls() {
 		who := "Another scroll, " + r.otherLineages[0] + ","
 		if len(r.otherLineages) > 1 {
-			who = "The scrolls " + port.AndList(r.otherLineages)
+			who = "The scrolls " + phrases.AndList(r.otherLineages)
 		}
 		return fmt.Sprintf("%s could not undo %s yet; golem recover says why.", who, joinKeys(r.Keys))
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -111,7 +112,7 @@ func (pl *planner) otherScrolls(k *sharedKey) string {
 	if len(names) == 1 {
 		return "the scroll " + names[0]
 	}
-	return "the scrolls " + port.AndList(names)
+	return "the scrolls " + phrases.AndList(names)
 }
 
 // HolderOp compares two versions of a key that another scroll declares. It returns Install if this scroll begins to

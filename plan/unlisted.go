@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/port"
 )
 
@@ -29,7 +30,7 @@ func (n unlistedCounts) String() string {
 	if n.checks > 0 {
 		parts = append(parts, Count(n.checks, "check", "checks"))
 	}
-	return port.AndList(parts)
+	return phrases.AndList(parts)
 }
 
 // notableText names the dependencies that have a role, as in ", among them: grub-pc (boot loader)". It returns "" for none.

@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/reconcilers/host"
 	"golem/reconcilers/testkit/applytest"
 	"golem/scrolls"
@@ -89,7 +90,7 @@ func failMendApply(t *rapid.T, h *applytest.TempHost, mended *scrolls.Scroll) {
 		h.Settled(t, mended, "run")
 		h.MustApply(t, nil)
 	}
-	report, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &apply.Back{}}, nil)
+	report, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &revisions.Back{}}, nil)
 	if err != nil || report.Partial() {
 		t.Fatalf("roll the destroy back: %v %+v", err, applytest.Failures(report))
 	}

@@ -185,6 +185,9 @@ type Outcome string
 // Settled is the outcome of a leaf or run if every step is done and on disk.
 const Settled Outcome = "settled"
 
+// Recovered is the outcome of a run that crashed.
+const Recovered Outcome = "recovered"
+
 // A LeafOutcome is how one leaf of a run ended.
 type LeafOutcome struct {
 	Leaf     string   `json:"leaf"`

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"sync"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kit/fetch"
 	"golem/reconcilers/port"
@@ -47,7 +48,7 @@ func (c *Checker) Check(ctx context.Context, w *port.World, declared []*scrolls.
 		case !isDownload || ctx.Err() != nil:
 			return nil, err
 		case down.HasAnswer:
-			c.Refusal = port.WithHint(fmt.Sprintf("%s: %v", g.Key, down), "source is new, and sha256 is not: write the new file's sha256, or correct the URL")
+			c.Refusal = phrases.WithHint(fmt.Sprintf("%s: %v", g.Key, down), "source is new, and sha256 is not: write the new file's sha256, or correct the URL")
 			return nil, &port.UnavailableError{Keys: []scrolls.Key{g.Key}, Err: c.Refusal}
 		default:
 			warnings = append(warnings, port.Warning{Key: g.Key, Argument: "source", Message: fmt.Sprintf(

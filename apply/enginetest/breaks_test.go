@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/reconcilers/testkit/applytest"
 	"golem/scrolls"
 )
@@ -67,7 +68,7 @@ func TestARunThatChangesSomethingOnlyNamesAnOldBreak(t *testing.T) {
 
 func TestTheWaysOnEndTheMemoryOfABreak(t *testing.T) {
 	for name, end := range map[string]func(h *shopHost, s *scrolls.Scroll) apply.Options{
-		"a rollback": func(*shopHost, *scrolls.Scroll) apply.Options { return apply.Options{Back: &apply.Back{To: 1}} },
+		"a rollback": func(*shopHost, *scrolls.Scroll) apply.Options { return apply.Options{Back: &revisions.Back{To: 1}} },
 		"the check leaves": func(_ *shopHost, s *scrolls.Scroll) apply.Options {
 			s.Leaves[1].Checks = nil
 			return apply.Options{Scroll: s}

@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"golem/apply"
+	"golem/apply/admin"
 	"golem/reconcilers/host"
 	"golem/reconcilers/testkit/applytest"
 	"golem/scrolls"
@@ -123,7 +124,7 @@ func TestAnUnconfirmedRunBlocksEveryOtherChange(t *testing.T) {
 
 func forgetPending(h *applytest.UnitHost, key scrolls.Key) error {
 	return h.On(nil, func(o apply.Options) error {
-		_, err := apply.Forget(context.Background(), o, key, false)
+		_, err := admin.Forget(context.Background(), o, key, false)
 		return err
 	})
 }

@@ -17,6 +17,8 @@ import (
 	"pgregory.net/rapid"
 
 	"golem/apply"
+	"golem/apply/admin"
+	"golem/apply/revisions"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/testkit/applytest"
@@ -227,7 +229,7 @@ func (h *longHost) use(t *rapid.T, o apply.Options, d disturbance) {
 	o.Journal, o.Host, o.HostName, o.Destroy, o.Now = journal, own, "law", o.Scroll == nil && o.Back == nil, so.Now
 	o.Approve = func(*plan.Plan) (bool, error) { return true, nil }
 	report, err := apply.Run(ctx, o)
-	if d.what != "" || o.Back != nil && errors.As(err, new(*apply.NoTargetError)) {
+	if d.what != "" || o.Back != nil && errors.As(err, new(*revisions.NoTargetError)) {
 		return
 	}
 	if err != nil || report.Partial() {
@@ -247,7 +249,7 @@ func (h *longHost) event(t *rapid.T) {
 	case "destroy":
 		h.use(t, o, drawDisturbance(t))
 	case "back":
-		o.Back = &apply.Back{}
+		o.Back = &revisions.Back{}
 		if numbers := revisionNumbers(h.TempHost, t, o.Lineage); len(numbers) > 0 && rapid.Bool().Draw(t, "to one") {
 			o.Back.To = rapid.SampledFrom(numbers).Draw(t, "to")
 		}
@@ -256,10 +258,10 @@ func (h *longHost) event(t *rapid.T) {
 		h.write(t, rapid.IntRange(0, 7).Draw(t, "what"))
 	case "prune":
 		err := withJournal(h.TempHost, t, func(j *state.Journal) error {
-			_, err := apply.Prune(j, h.now.Add(-time.Duration(rapid.IntRange(0, 3).Draw(t, "hours"))*time.Hour), 1)
+			_, err := admin.Prune(j, h.now.Add(-time.Duration(rapid.IntRange(0, 3).Draw(t, "hours"))*time.Hour), 1)
 			return err
 		})
-		if err != nil && !errors.As(err, new(*apply.UnsettledError)) {
+		if err != nil && !errors.As(err, new(*admin.UnsettledError)) {
 			t.Fatalf("prune: %v", err)
 		}
 	case "clock":

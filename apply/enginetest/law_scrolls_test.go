@@ -11,6 +11,8 @@ import (
 	"pgregory.net/rapid"
 
 	"golem/apply"
+	"golem/apply/admin"
+	"golem/apply/revisions"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/testkit/applytest"
@@ -103,7 +105,7 @@ func (h *neighbourHost) drawRun(t *rapid.T, n int) {
 	how := rapid.SampledFrom([]string{"apply", "apply", "destroy", "rollback", "unconfirmed"}).Draw(t, "run")
 	switch newest := h.Revision(t, name); {
 	case how == "rollback" && newest > 0:
-		o.Back = &apply.Back{To: rapid.IntRange(1, newest).Draw(t, "revision")}
+		o.Back = &revisions.Back{To: rapid.IntRange(1, newest).Draw(t, "revision")}
 	case how == "unconfirmed":
 		o = h.UnconfirmedOptions(drawNeighbour(t, n))
 	case how != "destroy":
@@ -127,7 +129,7 @@ func (h *neighbourHost) drawRun(t *rapid.T, n int) {
 			}
 			return nil
 		})
-		if err != nil && !errors.As(err, new(*apply.NoTargetError)) { // the revision may be pruned
+		if err != nil && !errors.As(err, new(*revisions.NoTargetError)) { // the revision may be pruned
 			t.Fatal(err)
 		}
 		for _, f := range applytest.Failures(r) {
@@ -151,7 +153,7 @@ func (h *neighbourHost) drawRun(t *rapid.T, n int) {
 		h.declares[name] = o.Scroll
 	} else if newest := h.Revision(t, name); newest > 0 {
 		h.must(t, func(o apply.Options) error {
-			target, err := apply.FindTarget(o.Journal, name, apply.Back{To: newest}, false)
+			target, err := revisions.FindTarget(o.Journal, name, revisions.Back{To: newest}, false)
 			if err == nil {
 				h.declares[name] = target.Scroll
 			}
@@ -184,7 +186,7 @@ func TestLawScrollsTakeNothingFromEachOtherAndTheLastRestoresTheHost(t *testing.
 			case chore == 5:
 				mustPrune(h.TempHost, t, time.Now())
 			case chore == 6 && h.Revision(t, name) > 0:
-				h.must(t, func(o apply.Options) error { return apply.Rename(o.Journal, name, name+"x") })
+				h.must(t, func(o apply.Options) error { return admin.Rename(o.Journal, name, name+"x") })
 				h.names[n], h.declares[name+"x"] = name+"x", h.declares[name]
 			}
 			h.wantUntouched(t, "", "after the run")

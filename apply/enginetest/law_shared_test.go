@@ -17,6 +17,7 @@ import (
 	"pgregory.net/rapid"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/e2e/steady"
 	"golem/plan"
 	"golem/reconcilers/host"
@@ -212,7 +213,7 @@ func disturbSharing(t *rapid.T, h *applytest.TempHost, s *scrolls.Scroll) {
 	case what == "is the target" && isKnown:
 		o.Choice = plan.MakeChoice([]string{victim}, nil)
 	case what == "goes back" && h.Revision(t, "run") > 0:
-		o.Scroll, o.Back = nil, &apply.Back{To: rapid.IntRange(1, h.Revision(t, "run")).Draw(t, "to")}
+		o.Scroll, o.Back = nil, &revisions.Back{To: rapid.IntRange(1, h.Revision(t, "run")).Draw(t, "to")}
 		o.Loaded = func(loaded *scrolls.Scroll) { s = loaded }
 	}
 	struck := false

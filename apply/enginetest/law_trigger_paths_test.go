@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/triggers"
@@ -152,7 +153,7 @@ func TestLawAPathFiresExactlyWhenAGlyphChangesSomethingAtOrBeneathIt(t *testing.
 				return
 			}
 			applied()
-			_, err = h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &apply.Back{}}, nil)
+			_, err = h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &revisions.Back{}}, nil)
 		case "a failed leaf":
 			h.probe = func() error { applied(); return toldToFail("probe") }
 			_, err = h.Apply(probed(next), "run")

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/plan"
 	"golem/reconcilers/testkit/applytest"
 	"golem/scrolls"
@@ -192,7 +193,7 @@ func (c sharingRelease) applyAndJudge(t applytest.Cleaner) (steps int) {
 		h.wantInEffect("after exit 0")
 		c.wantOnlySickLeavesUndone(h, r)
 		h.beginCount()
-		back, err := h.runAs(context.Background(), apply.Options{Back: &apply.Back{}})
+		back, err := h.runAs(context.Background(), apply.Options{Back: &revisions.Back{}})
 		if !r.Plan.Empty() && (err != nil || back.Partial()) {
 			t.Fatalf("the rollback fails: %v %+v", err, back)
 		} else if !r.Plan.Empty() {

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/plan"
 	"golem/reconcilers/testkit/applytest"
 	"golem/reconcilers/testkit/fake"
@@ -59,7 +60,7 @@ func TestALeafIsSkippedIfItsDependencyFailed(t *testing.T) {
 	}
 	h.MustApply(t, s("two"))
 	h.Content(t, "/etc/app", "two")
-	back := apply.Options{Lineage: "run", Back: &apply.Back{To: 1}}
+	back := apply.Options{Lineage: "run", Back: &revisions.Back{To: 1}}
 	if report, err = h.ApplyAs(t.Context(), back, failsAt("/etc/code", unix.ENOSPC)); err != nil || leafOfReport(report, "app").Outcome != apply.Skipped {
 		t.Errorf("a rollback: %v %+v", err, applytest.Failures(report))
 	}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"golem/apply"
+	"golem/apply/admin"
+	"golem/apply/revisions"
 	"golem/reconcilers/testkit/applytest"
 	"golem/scrolls"
 	"golem/state"
@@ -102,7 +104,7 @@ func TestNoRepeatDoesNotReapplyAManuallyRolledBackChange(t *testing.T) {
 	}
 	h.pull(version("one"), done)
 	h.pull(version("two"), done)
-	if _, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &apply.Back{}}, nil); err != nil {
+	if _, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &revisions.Back{}}, nil); err != nil {
 		t.Fatal(err)
 	}
 	h.pull(version("two"), "app skipped")
@@ -128,7 +130,7 @@ func TestACommitToAnotherLeafDoesNotReapplyARolledBackChange(t *testing.T) {
 		return applytest.ScrollOf(applytest.LeafOf("motd", applytest.FileGlyph("/etc/motd", motd)), applytest.LeafOf("db", applytest.FileGlyph("/etc/db", db)), applytest.LeafOf("app", applytest.FileGlyph("/etc/app", app)))
 	}
 	rollBack := func() {
-		if _, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &apply.Back{}}, nil); err != nil {
+		if _, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &revisions.Back{}}, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -173,7 +175,7 @@ func TestNoRepeatSurvivesARename(t *testing.T) {
 			return s
 		}
 		h.pull(named("run", before), before+" rolled_back")
-		if err := h.On(nil, func(o apply.Options) error { return apply.Rename(o.Journal, "run", "other") }); err != nil {
+		if err := h.On(nil, func(o apply.Options) error { return admin.Rename(o.Journal, "run", "other") }); err != nil {
 			t.Fatal(err)
 		}
 		h.pull(named("other", after), after+" skipped", func(o *apply.Options) { o.Lineage = "other" })

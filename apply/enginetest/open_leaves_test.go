@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/reconcilers/testkit/applytest"
 	"golem/scrolls"
 )
@@ -26,7 +27,7 @@ func TestEightLeavesCostOneWatchInAnApplyAndInItsRollback(t *testing.T) {
 		}
 	}
 	rollBack := func(what string) {
-		if r, err := h.runAs(t.Context(), apply.Options{Back: &apply.Back{}}); err != nil || r.Partial() {
+		if r, err := h.runAs(t.Context(), apply.Options{Back: &revisions.Back{}}); err != nil || r.Partial() {
 			t.Fatal(err, applytest.Failures(r))
 		}
 		h.took(what, oneWatch)

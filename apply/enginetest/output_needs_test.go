@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/reconcilers"
 	"golem/reconcilers/testkit/applytest"
 	"golem/reconcilers/testkit/fake"
@@ -75,7 +76,7 @@ func TestALeafWaitsForTheOutputsThatChangeIt(t *testing.T) {
 	failApp(apply.Options{Scroll: appAndSite(t, "two", 80, " gzip")})
 	h.Content(t, "/etc/site", "80 gzip")
 	h.MustApply(t, appAndSite(t, "two", 80, " gzip"))
-	failApp(apply.Options{Back: &apply.Back{To: 1}})
+	failApp(apply.Options{Back: &revisions.Back{To: 1}})
 	h.Content(t, "/etc/site", "80")
 
 	t.Log("A new output holds back its later users, in each run until the module settles.")
@@ -91,7 +92,7 @@ func TestALeafWaitsForTheOutputsThatChangeIt(t *testing.T) {
 	h.Content(t, "/etc/gate80", "")
 
 	t.Log("A rollback to the old output waits, too.")
-	failApp(apply.Options{Back: &apply.Back{To: 1}})
+	failApp(apply.Options{Back: &revisions.Back{To: 1}})
 	h.Content(t, "/etc/site", "81")
 }
 

@@ -16,6 +16,8 @@ import (
 	"pgregory.net/rapid"
 
 	"golem/apply"
+	"golem/apply/admin"
+	"golem/apply/revisions"
 	"golem/reconcilers/testkit/applytest"
 	"golem/scrolls"
 	"golem/state"
@@ -34,10 +36,10 @@ func withJournal(h *applytest.TempHost, t applytest.Tester, do func(*state.Journ
 	return err
 }
 
-func mustPrune(h *applytest.TempHost, t applytest.Tester, before time.Time) *apply.Pruned {
-	var did *apply.Pruned
+func mustPrune(h *applytest.TempHost, t applytest.Tester, before time.Time) *admin.Pruned {
+	var did *admin.Pruned
 	err := withJournal(h, t, func(j *state.Journal) (err error) {
-		did, err = apply.Prune(j, before, 1)
+		did, err = admin.Prune(j, before, 1)
 		return err
 	})
 	if err != nil {
@@ -182,7 +184,7 @@ func appendTo(path string, text []byte) error {
 
 // backTo rolls back. What is in the way of that is in the way of any.
 func backTo(h *applytest.TempHost, t *rapid.T, to int) {
-	_, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "law", Back: &apply.Back{To: to}}, nil)
+	_, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "law", Back: &revisions.Back{To: to}}, nil)
 	if err != nil && !errors.As(err, new(*scrolls.Diagnostics)) {
 		t.Fatalf("back to %d: %v", to, err)
 	}
@@ -201,17 +203,17 @@ func TestARollbackToAPrunedRevisionIsRefused(t *testing.T) {
 	if did := mustPrune(h, t, moments[3]); did.Revisions != 2 {
 		t.Errorf("it dropped %+v", *did.Pruned)
 	}
-	_, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &apply.Back{To: 1}}, nil)
-	if none := new(apply.NoTargetError); !errors.As(err, &none) || none.Why != "revision 1 was pruned" {
+	_, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &revisions.Back{To: 1}}, nil)
+	if none := new(revisions.NoTargetError); !errors.As(err, &none) || none.Why != "revision 1 was pruned" {
 		t.Errorf("back to 1: %v", err)
 	}
 	for range 2 {
-		_, err = h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &apply.Back{}}, nil)
+		_, err = h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &revisions.Back{}}, nil)
 		if err == nil && h.ReadFile(t, "/etc/a") != "three" {
 			t.Errorf("a rollback leads to %q", h.ReadFile(t, "/etc/a"))
 		}
 	}
-	if none := new(apply.NoTargetError); !errors.As(err, &none) {
+	if none := new(revisions.NoTargetError); !errors.As(err, &none) {
 		t.Errorf("a second rollback: %v", err)
 	}
 	h.MustApply(t, nil)
@@ -223,15 +225,15 @@ func TestJournalMaintenanceIsRefusedDuringAnUnfinishedRun(t *testing.T) {
 	h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("a", applytest.FileGlyph("/etc/a", "a"))))
 	diesIn(h, t, applytest.ScrollOf(applytest.LeafOf("x", applytest.FileGlyph("/etc/x", "x"))))
 	for name, do := range map[string]func(*state.Journal) error{
-		"prune":  func(j *state.Journal) error { _, err := apply.Prune(j, time.Now(), 1); return err },
-		"rename": func(j *state.Journal) error { return apply.Rename(j, "run", "other") },
+		"prune":  func(j *state.Journal) error { _, err := admin.Prune(j, time.Now(), 1); return err },
+		"rename": func(j *state.Journal) error { return admin.Rename(j, "run", "other") },
 		"move": func(j *state.Journal) error {
-			_, err := apply.Move(apply.Options{Journal: j}, "file:/etc/a", "other")
+			_, err := admin.Move(apply.Options{Journal: j}, "file:/etc/a", "other")
 			return err
 		},
 	} {
 		err := withJournal(h, t, do)
-		if unsettled := new(apply.UnsettledError); !errors.As(err, &unsettled) {
+		if unsettled := new(admin.UnsettledError); !errors.As(err, &unsettled) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -248,7 +250,7 @@ func TestAKeyCanBeMovedToAnotherScroll(t *testing.T) {
 	h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("base", applytest.FileGlyph("/etc/a", "a"), line("one"), line("two"))))
 	for _, key := range []scrolls.Key{"file:/etc/a", "line:/etc/hosts:one"} {
 		err := withJournal(h, t, func(j *state.Journal) error {
-			moved, err := apply.Move(apply.Options{Journal: j, Run: state.Run{Command: "state move"}}, key, "other")
+			moved, err := admin.Move(apply.Options{Journal: j, Run: state.Run{Command: "state move"}}, key, "other")
 			if err == nil && (moved.From.Lineage != "run" || moved.To.Lineage != "other") {
 				t.Errorf("it moved from %s to %s", moved.From.Lineage, moved.To.Lineage)
 			}
@@ -286,7 +288,7 @@ func TestAFileAndItsEditsMoveTogetherOrNotAtAll(t *testing.T) {
 	h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("base", applytest.FileGlyph("/etc/a", "a\n"), applytest.Glyph("line", scrolls.Attrs{"path": "/etc/a", "line": "one"}))))
 	for _, key := range []scrolls.Key{"file:/etc/a", "line:/etc/a:one"} {
 		err := withJournal(h, t, func(j *state.Journal) error {
-			_, err := apply.Move(apply.Options{Journal: j}, key, "other")
+			_, err := admin.Move(apply.Options{Journal: j}, key, "other")
 			return err
 		})
 		if err == nil || !strings.Contains(err.Error(), "both must stay in one scroll") {

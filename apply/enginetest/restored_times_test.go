@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/testkit/applytest"
@@ -95,7 +96,7 @@ func TestARestoredFileLooksNewToItsReloadAndThenHasItsOldTime(t *testing.T) {
 		"rollback": func(h *zoneHost) error {
 			h.MustApply(t, applytest.Once(zoneReload()))
 			h.MustApply(t, newZone())
-			_, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &apply.Back{}}, nil)
+			_, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &revisions.Back{}}, nil)
 			return err
 		},
 		"automatic rollback": func(h *zoneHost) error {

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/reconcilers/testkit/applytest"
 	"golem/scrolls"
 	"golem/state"
@@ -17,7 +18,7 @@ import (
 
 // goBack rolls a lineage back; 0 is the revision before the newest change.
 func goBack(h *applytest.TempHost, lineage string, to int) (*apply.Report, error) {
-	return h.ApplyAs(context.Background(), apply.Options{Lineage: lineage, Back: &apply.Back{To: to}}, nil)
+	return h.ApplyAs(context.Background(), apply.Options{Lineage: lineage, Back: &revisions.Back{To: to}}, nil)
 }
 
 // mustGoBack rolls back, which must settle, and returns the revision it went to.
@@ -128,8 +129,8 @@ func TestRollbackGoesToTheRevisionBeforeTheNewestChange(t *testing.T) {
 			h = append(h, rev)
 		}
 		h = slices.DeleteFunc(h, func(rev *state.Revision) bool { return c.history[rev.Number-1] == 'x' })
-		target, err := apply.FindTarget(h, "web", apply.Back{}, c.interrupted)
-		var none *apply.NoTargetError
+		target, err := revisions.FindTarget(h, "web", revisions.Back{}, c.interrupted)
+		var none *revisions.NoTargetError
 		switch {
 		case c.want == 0 && !errors.As(err, &none):
 			t.Errorf("%q: %v %v, want no target", c.history, target, err)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/reconcilers/testkit/applytest"
 	"golem/scrolls"
 )
@@ -28,7 +29,7 @@ func TestTwelveLeavesShareOneReloadAndOneWatch(t *testing.T) {
 	}
 	for range 2 {
 		h.beginCount()
-		r, err := h.runAs(t.Context(), apply.Options{Back: &apply.Back{}})
+		r, err := h.runAs(t.Context(), apply.Options{Back: &revisions.Back{}})
 		if err != nil {
 			t.Fatal(err)
 		}

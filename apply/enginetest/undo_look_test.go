@@ -17,6 +17,7 @@ import (
 	"golang.org/x/tools/txtar"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/plan"
 	"golem/reconcilers"
 	theHost "golem/reconcilers/host"
@@ -149,12 +150,12 @@ func waysToUndo() map[string]func(*undoStory) (string, bool) {
 			s.mustRun(apply.Options{Scroll: applytest.Once(applytest.FileGlyph("/first", "x"))})
 			s.mustRun(apply.Options{})
 			s.mustRun(s.options(""))
-			return s.undoByPlan(apply.Options{Back: &apply.Back{To: 2}})
+			return s.undoByPlan(apply.Options{Back: &revisions.Back{To: 2}})
 		},
 		"rollback of a destroy": func(s *undoStory) (string, bool) {
 			s.mustRun(s.options(""))
 			s.mustRun(apply.Options{})
-			return s.undoByPlan(apply.Options{Back: &apply.Back{To: 1}})
+			return s.undoByPlan(apply.Options{Back: &revisions.Back{To: 1}})
 		},
 		"failed leaf": func(s *undoStory) (string, bool) {
 			r, err := s.ApplyAs(context.Background(), s.options(s.atCheck(func() error {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/reconcilers/host"
 	"golem/reconcilers/testkit/applytest"
 	"golem/reconcilers/testkit/fake"
@@ -67,7 +68,7 @@ func (h *loadingHost) loaded(want ...string) {
 func (h *loadingHost) rollBack() *apply.Report {
 	h.t.Helper()
 	h.loads, h.probe = nil, nil
-	r, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &apply.Back{}}, nil)
+	r, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &revisions.Back{}}, nil)
 	if err != nil {
 		h.t.Fatal(err)
 	}
@@ -286,7 +287,7 @@ func TestAnInterruptedRollbackLeavesItsHandlersToTheNextRun(t *testing.T) {
 	h.loads = nil
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	_, err := h.ApplyAs(ctx, apply.Options{Lineage: "run", Back: &apply.Back{}, Tell: func(ev apply.Event) {
+	_, err := h.ApplyAs(ctx, apply.Options{Lineage: "run", Back: &revisions.Back{}, Tell: func(ev apply.Event) {
 		if ev.Type == "leaf_ended" {
 			cancel()
 		}

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"golem/apply"
+	"golem/apply/admin"
+	"golem/apply/revisions"
 	"golem/plan"
 	theHost "golem/reconcilers/host"
 	"golem/reconcilers/testkit/applytest"
@@ -197,7 +199,7 @@ func TestAnUnprovenChangeStaysByTheRulesOfAFinishedLeaf(t *testing.T) {
 		"a later run has changed /etc/a.d/app since": func(h *readerHost, s *scrolls.Scroll) {
 			s.Leaves = slices.Delete(s.Leaves, 1, 2)
 			if err := h.On(nil, func(o apply.Options) error {
-				_, err := apply.Forget(t.Context(), o, "file:/etc/a.d/app", false)
+				_, err := admin.Forget(t.Context(), o, "file:/etc/a.d/app", false)
 				return err
 			}); err != nil {
 				t.Fatal(err)
@@ -220,7 +222,7 @@ func TestAnUnprovenChangeStaysByTheRulesOfAFinishedLeaf(t *testing.T) {
 func TestNoRollbackGoesToTheRevisionOfAnUnprovenChangeThatHasFailed(t *testing.T) {
 	targetOn := func(h *readerHost) (to int) {
 		err := h.On(nil, func(o apply.Options) error {
-			target, err := apply.FindTarget(o.Journal, "run", apply.Back{}, false)
+			target, err := revisions.FindTarget(o.Journal, "run", revisions.Back{}, false)
 			if err == nil {
 				to = target.Revision
 			}
@@ -246,7 +248,7 @@ func TestNoRollbackGoesToTheRevisionOfAnUnprovenChangeThatHasFailed(t *testing.T
 		release := func(content string) *scrolls.Scroll {
 			return onWorse(policy, writer("app", "a", content), declarer("unit", "a", "restart_on"))
 		}
-		for _, o := range []apply.Options{{Scroll: release("1")}, {Scroll: release("fails"), Choice: plan.MakeChoice([]string{"app"}, nil)}, {Scroll: release("fails")}, {Back: &apply.Back{}}} {
+		for _, o := range []apply.Options{{Scroll: release("1")}, {Scroll: release("fails"), Choice: plan.MakeChoice([]string{"app"}, nil)}, {Scroll: release("fails")}, {Back: &revisions.Back{}}} {
 			if _, err := h.runAs(t.Context(), o); err != nil {
 				t.Fatal(err)
 			}

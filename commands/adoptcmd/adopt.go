@@ -12,9 +12,11 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"golem/apply"
+	"golem/apply/admin"
 	"golem/commands/command"
 	"golem/commands/load"
 	"golem/commands/remote"
+	"golem/internal/phrases"
 	"golem/reconcilers"
 	"golem/reconcilers/adopt"
 	"golem/reconcilers/port"
@@ -69,7 +71,7 @@ func (opts *options) run(ctx context.Context, env *command.Env) error {
 	case env.Args.Len() < 2:
 		return env.Usagef("it needs a kind and an ID: `golem adopt file /etc/hosts`")
 	case port.KindOf(kind) == nil:
-		return port.WithHint(fmt.Sprintf("adopt: there is no kind %q", kind),
+		return phrases.WithHint(fmt.Sprintf("adopt: there is no kind %q", kind),
 			command.DidYouMean(kind, command.KindNames(), "golem explain lists the kinds there are"))
 	case record && env.Global.Name == "":
 		return env.Usagef("it needs --name, the name of the scroll to add it to; or --print-only, which records nothing")
@@ -125,6 +127,6 @@ func recordGlyphs(ctx context.Context, env *command.Env, text string) error {
 	if err != nil {
 		return err
 	}
-	err = apply.Adopt(ctx, apply.Options{Journal: journal, Host: env.Host, HostName: facts.Hostname(env.Host), Run: env.NewRun("adopt", nil)}, adopted)
+	err = admin.Adopt(ctx, apply.Options{Journal: journal, Host: env.Host, HostName: facts.Hostname(env.Host), Run: env.NewRun("adopt", nil)}, adopted)
 	return errors.Join(err, journal.Close())
 }

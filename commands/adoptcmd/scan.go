@@ -11,6 +11,7 @@ import (
 	"unicode"
 
 	"golem/commands/command"
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/adopt"
@@ -72,7 +73,7 @@ func chooseScrollName(env *command.Env, applied []state.Applied) (string, error)
 		return slices.ContainsFunc(applied, func(a state.Applied) bool { return a.Lineage == name })
 	}
 	if name := env.Global.Name; isTaken(name) {
-		return "", port.WithHint(fmt.Sprintf("scan the host: golem manages a scroll named %q on this host already", name), "take another --name")
+		return "", phrases.WithHint(fmt.Sprintf("scan the host: golem manages a scroll named %q on this host already", name), "take another --name")
 	} else if name != "" {
 		return name, scrolls.CheckName(name)
 	}

@@ -12,10 +12,10 @@ import (
 
 	"golem/commands/command"
 	"golem/commands/scrollcmd"
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/adopt"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 )
 
 // A scanResult is the output of adopt --scan --out. Under --on the host sends it to the controller as JSON.
@@ -46,7 +46,7 @@ func (opts *options) checkOutDir(env *command.Env) error {
 		isScroll := strings.HasSuffix(name, ".hcl") && !strings.HasPrefix(name, ".") && name != "golem.hosts.hcl"
 		isOtherIgnoreFile := name == adopt.IgnoreFile && !ignoresSecrets(dir)
 		if isScroll || name == adopt.FilesDir || isOtherIgnoreFile {
-			return port.WithHint(fmt.Sprintf("write the scanned scroll: %s exists, and golem overwrites nothing", host.Quoted(filepath.Join(dir, name))),
+			return phrases.WithHint(fmt.Sprintf("write the scanned scroll: %s exists, and golem overwrites nothing", host.Quoted(filepath.Join(dir, name))),
 				"give --out a new directory, and compare the two with diff -r")
 		}
 	}
@@ -72,7 +72,7 @@ func (opts *options) writeScan(env *command.Env, result scanResult) error {
 	}
 	wrote := "golem wrote " + filepath.Join(dir, adopt.ScrollFile)
 	if len(result.Leaves) > 0 {
-		wrote += ": " + port.AndList(result.Leaves)
+		wrote += ": " + phrases.AndList(result.Leaves)
 	}
 	sentences := []string{wrote + "."}
 	if slices.ContainsFunc(result.Files, func(f adopt.File) bool { return f.Name == adopt.SecretsFile }) {

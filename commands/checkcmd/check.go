@@ -16,6 +16,7 @@ import (
 	"golem/apply"
 	"golem/commands/command"
 	"golem/commands/load"
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/stopped"
@@ -93,7 +94,7 @@ func (opts *options) run(ctx context.Context, env *command.Env) error {
 // runBuiltInChecks runs the host's built-in checks, except those that a policy ignores.
 func runBuiltInChecks(ctx context.Context, env *command.Env, w *port.World, applied []*scrolls.Scroll) (results []Result, err error) {
 	if !env.Host.Booted {
-		return nil, port.WithHint("check --host: a file tree has no built-in checks", "leave out --root or --host")
+		return nil, phrases.WithHint("check --host: a file tree has no built-in checks", "leave out --root or --host")
 	}
 	ignored, err := IgnoredChecks(env, applied)
 	if err != nil {
@@ -200,7 +201,7 @@ func (opts *options) scrollsToCheck(ctx context.Context, env *command.Env) (all 
 		case name != "" && snap.Revision(name) == 0:
 			return command.NeverAppliedError("check", name, snap)
 		case len(snap.Lineages) == 0 && !opts.host:
-			return port.WithHint("check: nothing was applied here yet", "golem validate looks for mistakes in a scroll, and golem state check in the journal")
+			return phrases.WithHint("check: nothing was applied here yet", "golem validate looks for mistakes in a scroll, and golem state check in the journal")
 		case named != nil:
 			all = append(all, named)
 			return nil

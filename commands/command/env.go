@@ -17,6 +17,7 @@ import (
 	"golem/commands/fleet"
 	"golem/commands/status"
 	"golem/commands/ui"
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/host"
@@ -132,7 +133,7 @@ func (env *Env) configureHost() {
 // OpenHost sets Host and JournalPath according to --root and --state. Commands use WithHost instead.
 func (env *Env) OpenHost() (err error) {
 	if runtime.GOOS != "linux" {
-		return port.WithHint("this command needs a Linux host, and this machine is none", "name one with --on HOST")
+		return phrases.WithHint("this command needs a Linux host, and this machine is none", "name one with --on HOST")
 	}
 	root := env.Global.Root
 	if root != "" {
@@ -147,7 +148,7 @@ func (env *Env) OpenHost() (err error) {
 		return err
 	}
 	if env.Global.ForImage && env.Host.HasOwnSystemd() {
-		refusal := port.WithHint("prepare this system for an image: systemd has booted it",
+		refusal := phrases.WithHint("prepare this system for an image: systemd has booted it",
 			"leave out --for-image, and unset GOLEM_FOR_IMAGE; they are for a Dockerfile or a chroot")
 		return errors.Join(refusal, env.Host.Close())
 	}
@@ -183,7 +184,7 @@ func ResolveJournalPath(given, root string) (string, error) {
 	}
 	home, err := os.UserHomeDir()
 	if err != nil {
-		return "", port.WrapWithHint(fmt.Errorf("find the journal: %w", err), "name it with --state FILE or GOLEM_STATE")
+		return "", phrases.WrapWithHint(fmt.Errorf("find the journal: %w", err), "name it with --state FILE or GOLEM_STATE")
 	}
 	return filepath.Join(home, ".local/state", name), nil
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"golem/apply"
+	"golem/internal/phrases"
 	"golem/plan"
-	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -101,5 +101,5 @@ func NeverAppliedError(command, name string, snap *state.Snapshot) error {
 }
 
 func unknownLineageError(message, name string, snap *state.Snapshot) error {
-	return port.WithHint(message, DidYouMean(name, slices.Collect(maps.Keys(snap.Lineages)), "golem history lists the names there are"))
+	return phrases.WithHint(message, DidYouMean(name, slices.Collect(maps.Keys(snap.Lineages)), "golem history lists the names there are"))
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"golem/apply"
+	"golem/internal/phrases"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/systemd"
 )
@@ -22,7 +23,7 @@ func (env *Env) runQueuedActions() error {
 		}
 	}
 	if err != nil {
-		return &apply.TouchedError{Err: port.WrapWithHint(err, "do that yourself with systemctl, or let the next run try again")}
+		return &apply.TouchedError{Err: phrases.WrapWithHint(err, "do that yourself with systemctl, or let the next run try again")}
 	}
 	return nil
 }

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"golem/apply"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 	"golem/scrolls"
 )
 
@@ -46,7 +46,7 @@ func (h *Host) checkHooksExist() error {
 				program = r.Dir + "/" + program
 			}
 			if _, err := exec.LookPath(program); err != nil {
-				return port.WrapWithHint(fmt.Errorf("%s: run %s: %w", argument, words[0], errors.Unwrap(err)),
+				return phrases.WrapWithHint(fmt.Errorf("%s: run %s: %w", argument, words[0], errors.Unwrap(err)),
 					"it runs on this machine, in the inventory's directory: install it, or make it executable")
 			}
 		}
@@ -83,7 +83,7 @@ func (r hookRunner) RunBefore(ctx context.Context, h *hostRun) error {
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
-	return port.WrapWithHint(err, "golem did not touch the host, and did not run after; it may not serve, so it counts as drained")
+	return phrases.WrapWithHint(err, "golem did not touch the host, and did not run after; it may not serve, so it counts as drained")
 }
 
 // RunAfter implements rollout.DrainHosts.

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"golem/commands/fleet/rollout"
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 )
 
 // This file asks the hosts whether they are drained and fit, and writes the drain to their journals (ADR 0192).
@@ -139,13 +139,13 @@ func (r hookRunner) RecordDrain(ctx context.Context, h *hostRun) error {
 		}
 		return err
 	}
-	return port.WrapWithHint(fmt.Errorf("record the drain: %w", err), outcome)
+	return phrases.WrapWithHint(fmt.Errorf("record the drain: %w", err), outcome)
 }
 
 // ClearDrain implements rollout.DrainHosts.
 func (r hookRunner) ClearDrain(ctx context.Context, h *hostRun) error {
 	if _, err := r.fleet.requestDrain(ctx, h, ClearDrain, "bringing back"); err != nil {
-		return port.WithHint("record the end of the drain: "+err.Error(), "the host serves again, but counts as drained until the next rollout")
+		return phrases.WithHint("record the end of the drain: "+err.Error(), "the host serves again, but counts as drained until the next rollout")
 	}
 	return nil
 }

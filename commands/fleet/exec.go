@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"golem/commands/display"
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 )
 
 // ExecOptions describe a command for golem exec (ADR 0232).
@@ -72,7 +72,7 @@ func (f *Fleet) ExecRaw(ctx context.Context, o ExecOptions) (int, error) {
 		return code, nil
 	}
 	if !isBrokenPipe(err) {
-		f.Screen.PrintError(port.WrapWithHint(fmt.Errorf("%s: %w", t.Name, err), port.HintOf(err)))
+		f.Screen.PrintError(phrases.WrapWithHint(fmt.Errorf("%s: %w", t.Name, err), phrases.HintOf(err)))
 	}
 	if ctx.Err() != nil {
 		return exitInterrupted, nil

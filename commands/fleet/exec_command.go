@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 )
 
 var (
@@ -223,7 +223,7 @@ func isBrokenPipe(err error) bool { return errors.Is(err, syscall.EPIPE) }
 func lostCommandError(stderr string) error {
 	reason := strings.TrimSpace(stderr)
 	reason = reason[strings.LastIndexByte(reason, '\n')+1:]
-	return port.WrapWithHint(&connLostError{lastLines(reason[max(len(reason)-maxReasonBytes, 0):])}, "the command may still run there")
+	return phrases.WrapWithHint(&connLostError{lastLines(reason[max(len(reason)-maxReasonBytes, 0):])}, "the command may still run there")
 }
 
 const maxReasonBytes = 200

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/commands/fleet/notes"
 	"golem/commands/fleet/rollout"
 	"golem/plan"
@@ -78,15 +79,15 @@ type Command struct {
 	Name            string // --name
 	Format          Format
 	Quiet           bool
-	Unattended      bool            // --auto-approve
-	ConfirmWithin   time.Duration   // --confirm-within
-	UndoesNewestRun bool            // a rollback without --to
-	Selection       apply.Selection // the release that such a rollback undoes
-	IsUndo          bool            // a destroy or a rollback, or the plan of one
-	IsUpgrade       bool            // the command acts on upgrades rather than a scroll
-	NoRepeat        bool            // --no-repeat
-	Reboots         bool            // --reboot
-	NamesScroll     bool            // the scroll comes from the command line, not from the inventory
+	Unattended      bool                // --auto-approve
+	ConfirmWithin   time.Duration       // --confirm-within
+	UndoesNewestRun bool                // a rollback without --to
+	Selection       revisions.Selection // the release that such a rollback undoes
+	IsUndo          bool                // a destroy or a rollback, or the plan of one
+	IsUpgrade       bool                // the command acts on upgrades rather than a scroll
+	NoRepeat        bool                // --no-repeat
+	Reboots         bool                // --reboot
+	NamesScroll     bool                // the scroll comes from the command line, not from the inventory
 	ReadOnly        bool
 	ReadsInput      bool // the command reads standard input
 }
@@ -171,7 +172,7 @@ type target struct {
 	declaredMigrations []HostMigration // set when the scroll is loaded, if it has earlier ones
 
 	// queryPastRuns sets these fields.
-	past            *apply.PastRuns
+	past            *revisions.PastRuns
 	missedRollbacks []notes.MissedRollback
 	checkouts       []checkout
 

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"golem/commands/status"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -193,7 +193,7 @@ func ResolveCommit(ctx context.Context, name string, dirs ...string) (id string,
 	if isCommitID(name) && len(name) >= 7 {
 		return name, nil
 	}
-	return "", port.WithHint(fmt.Sprintf("find the commit %q: %s", name, gitErrorText(err)), "run this in a clone that has it, or give the commit's id")
+	return "", phrases.WithHint(fmt.Sprintf("find the commit %q: %s", name, gitErrorText(err)), "run this in a clone that has it, or give the commit's id")
 }
 
 // ScrollDir returns the directory of a scroll, given the path of that directory or of a single file.

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 )
 
 // A Commit is a commit that the local clone has.
@@ -19,10 +19,10 @@ type Commit struct {
 // FindCommit resolves a revision's name in the clone that contains dir.
 func FindCommit(ctx context.Context, dir, name string) (c Commit, err error) {
 	if c.Top, err = runGit(ctx, dir, "rev-parse", "--show-toplevel"); err != nil {
-		return c, port.WithHint(fmt.Sprintf("find the commit %q: %s", name, gitErrorText(err)), "the scroll must be in a git clone")
+		return c, phrases.WithHint(fmt.Sprintf("find the commit %q: %s", name, gitErrorText(err)), "the scroll must be in a git clone")
 	}
 	if c.ID, err = runGit(ctx, dir, "rev-parse", "--verify", "--end-of-options", name+"^{commit}"); err != nil {
-		return c, port.WithHint(fmt.Sprintf("find the commit %q: %s has no such commit", name, c.Top),
+		return c, phrases.WithHint(fmt.Sprintf("find the commit %q: %s has no such commit", name, c.Top),
 			"git log lists the commits; a shallow clone needs git fetch --unshallow")
 	}
 	return c, nil

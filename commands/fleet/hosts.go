@@ -9,7 +9,7 @@ import (
 
 	"golem/commands/fleet/rollout"
 	"golem/internal/lists"
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 	"golem/scrolls"
 )
 
@@ -125,7 +125,7 @@ func intersectHosts(hosts []*Host, words []string, inventory *scrolls.Inventory)
 			if named[0].SuggestedName != "" {
 				hint = "did you mean &" + named[0].SuggestedName + "?"
 			}
-			return nil, port.WithHint(fmt.Sprintf("--on &%s: no host is left", word), hint)
+			return nil, phrases.WithHint(fmt.Sprintf("--on &%s: no host is left", word), hint)
 		}
 	}
 	return hosts, nil
@@ -146,13 +146,13 @@ func excludeHosts(hosts []*Host, words []string, inventory *scrolls.Inventory) (
 				if h.SuggestedName != "" {
 					hint = "did you mean !" + h.SuggestedName + "?"
 				}
-				return nil, port.WithHint(fmt.Sprintf("--on !%s: there is no such host to leave out", h.Name), hint)
+				return nil, phrases.WithHint(fmt.Sprintf("--on !%s: there is no such host to leave out", h.Name), hint)
 			}
 			left = slices.DeleteFunc(left, h.overlaps)
 		}
 	}
 	if len(left) == 0 {
-		return nil, port.WithHint("--on: no host is left", "remove a word that begins with !")
+		return nil, phrases.WithHint("--on: no host is left", "remove a word that begins with !")
 	}
 	return left, nil
 }
@@ -212,14 +212,14 @@ func membersMatching(pattern string, inventory *scrolls.Inventory) ([]*scrolls.M
 		return nil, noInventoryError(pattern)
 	}
 	if _, err := path.Match(pattern, ""); err != nil {
-		return nil, port.WrapWithHint(fmt.Errorf("--on %s: %w", pattern, err), "* stands for any letters, ? for one, and [1-3] for one of these")
+		return nil, phrases.WrapWithHint(fmt.Errorf("--on %s: %w", pattern, err), "* stands for any letters, ? for one, and [1-3] for one of these")
 	}
 	members := slices.DeleteFunc(slices.Clone(inventory.Hosts), func(m *scrolls.Member) bool {
 		matches, _ := path.Match(pattern, m.Name) // the pattern was validated above
 		return !matches
 	})
 	if len(members) == 0 {
-		return nil, port.WithHint(fmt.Sprintf("--on %s: %s has no host of such a name", pattern, inventory.Path), "@GROUP names the hosts of a group")
+		return nil, phrases.WithHint(fmt.Sprintf("--on %s: %s has no host of such a name", pattern, inventory.Path), "@GROUP names the hosts of a group")
 	}
 	return members, nil
 }
@@ -233,7 +233,7 @@ const exampleHost = `host "web1" {
 }`
 
 func noInventoryError(word string) error {
-	return port.WithHint(fmt.Sprintf("--on %s: there is no inventory", word), NoInventoryHint)
+	return phrases.WithHint(fmt.Sprintf("--on %s: there is no inventory", word), NoInventoryHint)
 }
 
 func groupMembers(group string, inventory *scrolls.Inventory) ([]*scrolls.Member, error) {
@@ -245,7 +245,7 @@ func groupMembers(group string, inventory *scrolls.Inventory) ([]*scrolls.Member
 		if like := scrolls.Likeliest(group, inventory.Groups); like != "" {
 			hint = "did you mean @" + like + "?"
 		}
-		return nil, port.WithHint(fmt.Sprintf("--on @%s: %s has no such group", group, inventory.Path), hint)
+		return nil, phrases.WithHint(fmt.Sprintf("--on @%s: %s has no such group", group, inventory.Path), hint)
 	}
 	members := slices.DeleteFunc(slices.Clone(inventory.Hosts), func(m *scrolls.Member) bool {
 		return group != "all" && !slices.Contains(m.Groups, group)

@@ -13,8 +13,8 @@ import (
 
 	"github.com/mattn/go-shellwords"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 	"golem/scrolls"
 )
 
@@ -59,10 +59,10 @@ func ReadInventory(ctx context.Context, path string) (*scrolls.Inventory, error)
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
 	case errors.Is(err, exec.ErrNotFound):
-		return nil, port.WithHint(fmt.Sprintf("read inventory %s: it does not end in .hcl, and ansible-inventory is not installed", path),
+		return nil, phrases.WithHint(fmt.Sprintf("read inventory %s: it does not end in .hcl, and ansible-inventory is not installed", path),
 			"install ansible-core, or list the hosts in "+scrolls.InventoryFile)
 	case strings.Contains(message, "no vault secrets"):
-		return nil, port.WithHint(fmt.Sprintf("read inventory %s: ansible-inventory: %s", path, message),
+		return nil, phrases.WithHint(fmt.Sprintf("read inventory %s: ansible-inventory: %s", path, message),
 			"it cannot ask for a password: name a file that has it in ANSIBLE_VAULT_PASSWORD_FILE")
 	case errors.As(err, new(*exec.ExitError)) && message != "":
 		return nil, fmt.Errorf("read inventory %s: ansible-inventory: %s", path, message)
@@ -83,7 +83,7 @@ func runLocal(ctx context.Context, c host.Command) (host.Output, error) {
 
 func hostFromMember(m *scrolls.Member) (*Host, error) {
 	if strings.Contains(m.Address, "{{") {
-		return nil, port.WithHint("its address, user or port is a Jinja template that golem cannot expand",
+		return nil, phrases.WithHint("its address, user or port is a Jinja template that golem cannot expand",
 			"write the value itself, or a plain {{ name }} of one of the host's variables")
 	}
 	a, err := parseAddress(m.Address)

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"sync"
 
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 	"golem/scrolls"
 )
 
@@ -163,7 +163,7 @@ func (f *Fleet) packScroll(ctx context.Context, t *target) error {
 
 // SameNameError reports that a host has two scrolls with one name.
 func SameNameError(host, name string, paths ...string) error {
-	return port.WithHint(fmt.Sprintf("list the scrolls of %s: two have the name %q: %s", host, name, strings.Join(paths, ", ")),
+	return phrases.WithHint(fmt.Sprintf("list the scrolls of %s: two have the name %q: %s", host, name, strings.Join(paths, ", ")),
 		`each scroll of a host needs its own: write another name = "…" in one of them`)
 }
 

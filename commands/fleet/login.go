@@ -16,8 +16,8 @@ import (
 	"syscall"
 	"time"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 )
 
 const (
@@ -87,7 +87,7 @@ func (d *dialer) open(ctx context.Context, h *Host, c *conn, handshake func() er
 		return ctx.Err()
 	}
 	if h.InventoryEntry != nil && h.InventoryEntry.Unsupported != "" {
-		return port.WithHint(h.InventoryEntry.Unsupported, "run golem on that host itself, or name it by an address that is not the inventory's")
+		return phrases.WithHint(h.InventoryEntry.Unsupported, "run golem on that host itself, or name it by an address that is not the inventory's")
 	}
 	d.progress.setActivity(h, "logging in")
 	if err := c.start(); err != nil {
@@ -141,7 +141,7 @@ func (c *conn) start() error {
 	sshOut.Close()
 	if err != nil {
 		out.Close()
-		return port.WrapWithHint(fmt.Errorf("start ssh: %w", err), "--on needs OpenSSH's client")
+		return phrases.WrapWithHint(fmt.Errorf("start ssh: %w", err), "--on needs OpenSSH's client")
 	}
 	c.attach(in, out)
 	return nil
@@ -187,7 +187,7 @@ func (d *dialer) handshake(h *Host, c *conn) error {
 	case !ready:
 		return errProtocol
 	case version != d.version:
-		return port.WithHint(fmt.Sprintf("the binary for %s is golem %.60s, and this is golem %s", system, version, d.version), "install both from one build")
+		return phrases.WithHint(fmt.Sprintf("the binary for %s is golem %.60s, and this is golem %s", system, version, d.version), "install both from one build")
 	}
 	return nil
 }

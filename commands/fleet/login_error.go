@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"golem/internal/pattern"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 )
 
 const sshErrorExitCode = 255
@@ -31,7 +31,7 @@ func (c *conn) loginError(h *Host, err error) error {
 	case c.abortCause() != nil:
 		err = c.abortCause()
 	case message != "":
-		err = port.WithHint(message, h.loginHint(message))
+		err = phrases.WithHint(message, h.loginHint(message))
 	default:
 		err = fmt.Errorf("ssh ended with exit code %d before golem ran, and said nothing", code)
 	}

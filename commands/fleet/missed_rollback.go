@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"golem/apply"
+	"golem/apply/revisions"
 	"golem/commands/fleet/notes"
 )
 
@@ -36,7 +36,7 @@ func (t *target) wasMissedBy(r notes.MissedRollback) bool {
 
 // hostsWaitingFor returns the hosts that r missed, except those that somebody has rolled back since.
 func (c *releaseChooser) hostsWaitingFor(r notes.MissedRollback) []*target {
-	isLaterRollback := func(run apply.PastRun) bool {
+	isLaterRollback := func(run revisions.PastRun) bool {
 		return run.Lineage == r.Scroll && run.IsRollback && run.Started.After(r.Started)
 	}
 	return c.fleet.filterTargets(func(t *target) bool {
@@ -45,7 +45,7 @@ func (c *releaseChooser) hostsWaitingFor(r notes.MissedRollback) []*target {
 }
 
 // goesBeyond reports whether undoing a release would go further back than the rollback r did.
-func (c *releaseChooser) goesBeyond(r notes.MissedRollback, release []*apply.PastRun) bool {
+func (c *releaseChooser) goesBeyond(r notes.MissedRollback, release []*revisions.PastRun) bool {
 	for i, run := range release {
 		if run == nil {
 			continue

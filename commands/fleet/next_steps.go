@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"golem/apply"
+	"golem/apply/revisions"
 	"golem/commands/fleet/rollout"
 	"golem/plan"
 	"golem/reconcilers/host"
@@ -92,7 +92,7 @@ func (t *target) undoArgs(c Command) string {
 	case c.IsUpgrade:
 		return "rollback --upgrade"
 	}
-	return apply.Selection{}.UndoArgs(&apply.PastRun{Lineage: t.firstOutcome.Run.Name, Before: t.firstOutcome.Run.Revision})
+	return revisions.Selection{}.UndoArgs(&revisions.PastRun{Lineage: t.firstOutcome.Run.Name, Before: t.firstOutcome.Run.Revision})
 }
 
 // goOnArgs returns the arguments that repeat a command or, if it is a rollback, that apply the undone release again.

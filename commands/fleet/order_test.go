@@ -14,7 +14,7 @@ import (
 
 	"golem/commands/fleet/rollout"
 	"golem/e2e/steady"
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 	"golem/scrolls"
 )
 
@@ -114,7 +114,7 @@ func TestAHangingBeforeCommandFailsItsHost(t *testing.T) {
 	f.progress = newProgressView(f)
 	p := &hostRun{Host: &Host{InventoryEntry: &scrolls.Member{Rollout: scrolls.Rollout{Before: [][]string{{"sleep", "60"}}}}}}
 	err := hookRunner{f}.RunBefore(t.Context(), p)
-	if !strings.Contains(fmt.Sprint(err), "before: run sleep: still running after") || !strings.Contains(port.HintOf(err), "counts as drained") {
-		t.Errorf("error: %v; hint: %s", err, port.HintOf(err))
+	if !strings.Contains(fmt.Sprint(err), "before: run sleep: still running after") || !strings.Contains(phrases.HintOf(err), "counts as drained") {
+		t.Errorf("error: %v; hint: %s", err, phrases.HintOf(err))
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/charmbracelet/x/ansi"
 
 	"golem/commands/fleet/rollout"
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -109,7 +110,7 @@ func (t *target) planSummary() string {
 		return "left out"
 	}
 	if t.isWaiting() {
-		return "waiting for " + plan.Printable(port.AndList(t.earlier))
+		return "waiting for " + plan.Printable(phrases.AndList(t.earlier))
 	}
 	sum := "changes"
 	text := ansi.Strip(string(t.firstOutcome.Stdout))

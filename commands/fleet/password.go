@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/term"
 
+	"golem/internal/phrases"
 	"golem/plan"
-	"golem/reconcilers/port"
 )
 
 // passwordEnvVar supplies the sudo password for non-interactive runs.
@@ -57,7 +57,7 @@ func (d *dialer) askPassword(ctx context.Context, h *Host) (string, error) {
 		if h.InventoryEntry != nil && h.InventoryEntry.HasBecomePassword {
 			hint = "set " + passwordEnvVar + ": golem does not read ansible_become_password"
 		}
-		return "", port.WithHint("sudo wants a password, and there is no terminal to ask at", hint)
+		return "", phrases.WithHint("sudo wants a password, and there is no terminal to ask at", hint)
 	}
 	type typed struct {
 		text []byte

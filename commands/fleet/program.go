@@ -14,7 +14,7 @@ import (
 	"sync"
 
 	"golem/internal/pattern"
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 )
 
 // programPrefix, followed by a hash that identifies the binary, is the file name of golem on a remote host.
@@ -89,7 +89,7 @@ func (p *binaryCache) find(arch string) (string, error) {
 			return path, nil
 		}
 	}
-	return "", port.WithHint(fmt.Sprintf("it is Linux on %s, and golem has no binary for that here", arch),
+	return "", phrases.WithHint(fmt.Sprintf("it is Linux on %s, and golem has no binary for that here", arch),
 		fmt.Sprintf("put %s of the same version into %s; make install and the packages do that", name, dir))
 }
 

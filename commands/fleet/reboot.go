@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"golem/apply"
+	"golem/internal/phrases"
 	"golem/plan"
-	"golem/reconcilers/port"
 	"golem/state"
 )
 
@@ -38,7 +38,7 @@ func (r scrollRunner) rebootIfRequested(ctx context.Context, t *target, run *Out
 		return true
 	}
 	if ctx.Err() != nil {
-		t.postRunErrors = append(t.postRunErrors, port.WithHint("not rebooted, because golem was interrupted", "run the command again"))
+		t.postRunErrors = append(t.postRunErrors, phrases.WithHint("not rebooted, because golem was interrupted", "run the command again"))
 		return false
 	}
 	r.fleet.progress.reportActivity(t.Host, "rebooting")
@@ -47,7 +47,7 @@ func (r scrollRunner) rebootIfRequested(ctx context.Context, t *target, run *Out
 		err = &remoteError{o}
 	}
 	if err != nil && !errors.As(err, new(*connLostError)) { // the host may shut down before it responds
-		t.postRunErrors = append(t.postRunErrors, port.WrapWithHint(fmt.Errorf("not rebooted: %w", err), "run the command again"))
+		t.postRunErrors = append(t.postRunErrors, phrases.WrapWithHint(fmt.Errorf("not rebooted: %w", err), "run the command again"))
 		return false
 	}
 	t.reboot = &rebootStatus{}
@@ -66,7 +66,7 @@ func (r scrollRunner) awaitReboot(ctx context.Context, t *target) error {
 		r.fleet.progress.setActivity(t.Host, activity)
 		select {
 		case <-ctx.Done():
-			return port.WithHint("golem was interrupted while the host rebooted", hint)
+			return phrases.WithHint("golem was interrupted while the host rebooted", hint)
 		case <-time.After(min(pause, time.Until(deadline)/2)):
 		}
 		progress, err := r.queryRebootProgress(ctx, t, deadline)
@@ -81,9 +81,9 @@ func (r scrollRunner) awaitReboot(ctx context.Context, t *target) error {
 			r.awaitUnlock(ctx, t)
 			return nil
 		case progress.Booted && reboot.result.Outcome == apply.RebootDue:
-			return port.WithHint("the host rebooted before golem had set up its checks", "golem --on "+t.Name+" check runs them")
+			return phrases.WithHint("the host rebooted before golem had set up its checks", "golem --on "+t.Name+" check runs them")
 		case isAtWork && time.Since(began) > checksTimeout:
-			return port.WithHint("the checks after the reboot have not ended within "+plan.Lasting(checksTimeout), hint)
+			return phrases.WithHint("the checks after the reboot have not ended within "+plan.Lasting(checksTimeout), hint)
 		case isAtWork:
 			deadline = time.Now().Add(r.fleet.RebootTimeout)
 		}
@@ -98,7 +98,7 @@ func (r scrollRunner) awaitReboot(ctx context.Context, t *target) error {
 	if why != nil {
 		text += ": " + why.Error()
 	}
-	return port.WithHint(text, "look at its console; if it comes back, golem --on "+t.Name+" history shows the result of its checks")
+	return phrases.WithHint(text, "look at its console; if it comes back, golem --on "+t.Name+" history shows the result of its checks")
 }
 
 // awaitUnlock waits for the golem that has run the checks to free the journal, which it does after it has recorded their result.
@@ -180,7 +180,7 @@ func (r *rebootStatus) failures() []apply.HostFailure {
 	case !r.hasFailed():
 		return nil
 	case r.err != nil:
-		return []apply.HostFailure{{Cause: r.err.Error(), Hint: port.HintOf(r.err)}}
+		return []apply.HostFailure{{Cause: r.err.Error(), Hint: phrases.HintOf(r.err)}}
 	}
 	return r.result.HostFailures()
 }

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/phrases"
 	"golem/plan"
-	"golem/reconcilers/port"
 )
 
 // This file sends one query or command to the remote golem of a target, and returns the result.
@@ -141,17 +141,17 @@ const reconnectTimeout = time.Minute
 func (f *Fleet) fetchOutcome(ctx context.Context, t *target, ticket string, lost error) (*Outcome, error) {
 	hint := "the run ends by itself; golem --on " + t.Name + " history shows how"
 	if err := f.dialer.reconnect(ctx, t, reconnectTimeout); err != nil {
-		return nil, port.WithHint(lost.Error()+"; a new login failed, too: "+err.Error(), hint)
+		return nil, phrases.WithHint(lost.Error()+"; a new login failed, too: "+err.Error(), hint)
 	}
 	f.progress.setActivity(t.Host, "waiting for the run, over a new connection")
 	a, err := t.conn.call(ctx, request{QueryOutcome: ticket}, nil)
 	switch {
 	case err != nil:
-		return nil, port.WithHint(err.Error(), hint)
+		return nil, phrases.WithHint(err.Error(), hint)
 	case a.Outcome != nil:
 		return a.Outcome, nil
 	case ctx.Err() != nil:
-		return nil, port.WithHint(lost.Error(), hint)
+		return nil, phrases.WithHint(lost.Error(), hint)
 	}
-	return nil, port.WithHint("golem died there before the run ended", "the next apply recovers it; so does golem --on "+t.Name+" recover")
+	return nil, phrases.WithHint("golem died there before the run ended", "the next apply recovers it; so does golem --on "+t.Name+" recover")
 }

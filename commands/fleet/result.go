@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"golem/apply"
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -188,7 +188,7 @@ func (f *Fleet) faultToError(fault RemoteError, isUnprivileged bool) error {
 	if len(fault.Diagnostics) > 0 {
 		return f.sources.Retell(fault.Diagnostics, fault.Sources)
 	}
-	return port.WithHint(fault.Text, fault.Hint)
+	return phrases.WithHint(fault.Text, fault.Hint)
 }
 
 const sudoHint = "--sudo runs golem as root there"
@@ -203,7 +203,7 @@ func (f *Fleet) failures(t *target, withDiagnostics bool) []apply.HostFailure {
 	all := []apply.HostFailure{}
 	for _, err := range f.errorsOf(t) {
 		if withDiagnostics || !errors.As(err, new(*scrolls.Diagnostics)) {
-			all = append(all, apply.HostFailure{Cause: f.Screen.Secrets.RedactMessage(err.Error()), Hint: port.HintOf(err)})
+			all = append(all, apply.HostFailure{Cause: f.Screen.Secrets.RedactMessage(err.Error()), Hint: phrases.HintOf(err)})
 		}
 	}
 	return all

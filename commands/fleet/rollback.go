@@ -9,9 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"golem/apply"
+	"golem/apply/revisions"
 	"golem/commands/fleet/notes"
 	"golem/commands/fleet/rollout"
+	"golem/internal/phrases"
 	"golem/reconcilers/port"
 )
 
@@ -20,7 +21,7 @@ type releaseChooser struct {
 	fleet *Fleet
 
 	// prepareRollback sets these fields.
-	undoes      *apply.PastRun         // any host's run of the release that is undone, or nil
+	undoes      *revisions.PastRun     // any host's run of the release that is undone, or nil
 	finishes    []notes.MissedRollback // the earlier rollbacks that this one finishes
 	needsNoHost bool                   // the failed apply changed no host, so an unreachable one is no failure
 }
@@ -47,13 +48,13 @@ func (c *releaseChooser) prepareRollback(ctx context.Context) error {
 	choice, err := rollout.ChooseRelease(selection, histories, func(older, newer string) bool { return c.fleet.isAncestor(ctx, older, newer) })
 	switch {
 	case err != nil:
-		return port.WithHint(err.Error(), c.fleet.addOnFlag(port.HintOf(err), c.fleet.targets...))
+		return phrases.WithHint(err.Error(), c.fleet.addOnFlag(phrases.HintOf(err), c.fleet.targets...))
 	case selection.Commit == "":
 		return c.undoNewestRelease(choice)
 	case choice.Release == nil:
 		why, err := selection.NothingToUndo(pasts, len(c.failedApplies(nil)) > 0)
 		if err != nil {
-			return port.WithHint(err.Error(), c.fleet.addOnFlag(port.HintOf(err), c.fleet.targets...))
+			return phrases.WithHint(err.Error(), c.fleet.addOnFlag(phrases.HintOf(err), c.fleet.targets...))
 		}
 		c.fleet.notes = append(c.fleet.notes, why)
 	}
@@ -63,7 +64,7 @@ func (c *releaseChooser) prepareRollback(ctx context.Context) error {
 }
 
 // readHistories finds each host's scroll and, unless the user gave --to, its past runs. A failed host's entry is nil.
-func (c *releaseChooser) readHistories(ctx context.Context) []*apply.PastRuns {
+func (c *releaseChooser) readHistories(ctx context.Context) []*revisions.PastRuns {
 	isUnattendedPlain := c.fleet.Command.UndoesNewestRun && c.fleet.Command.Selection.Commit == "" && !c.canOffer()
 	changesNothing := isUnattendedPlain && slices.ContainsFunc(c.failedApplies(nil), changedNoHost)
 	c.fleet.forEachParallel(ctx, c.fleet.targets, nil, func(t *target) {
@@ -84,7 +85,7 @@ func (c *releaseChooser) readHistories(ctx context.Context) []*apply.PastRuns {
 		}
 	}
 	c.fleet.listTargets()
-	return convertEach(c.fleet.targets, func(t *target) *apply.PastRuns { return t.past })
+	return convertEach(c.fleet.targets, func(t *target) *revisions.PastRuns { return t.past })
 }
 
 // splitByScroll replaces the host's only target by one for each scroll in its journal.
@@ -109,7 +110,7 @@ func (c *releaseChooser) canOffer() bool {
 
 // undoNewestRelease prepares a plain rollback. It spares the chosen release if the user means a failed apply, or an
 // earlier rollback that missed a host.
-func (c *releaseChooser) undoNewestRelease(choice apply.Rollback) error {
+func (c *releaseChooser) undoNewestRelease(choice revisions.Rollback) error {
 	if choice.Release == nil {
 		return nil // each host reports why there is nothing to roll back
 	}
@@ -140,7 +141,7 @@ func (c *releaseChooser) undoNewestRelease(choice apply.Rollback) error {
 	}
 	switch {
 	case choice.IsAmbiguous:
-		return port.WithHint("roll back: the hosts have different releases and a wrong clock, so golem cannot tell which is the newest",
+		return phrases.WithHint("roll back: the hosts have different releases and a wrong clock, so golem cannot tell which is the newest",
 			"golem "+c.fleet.HostFlags+" history lists them; roll back only the hosts that have the bad one")
 	case len(failed) > 0:
 		c.fleet.notes = append(c.fleet.notes, notes.OfferText)
@@ -151,14 +152,14 @@ func (c *releaseChooser) undoNewestRelease(choice apply.Rollback) error {
 	return nil
 }
 
-func hasEarlierRelease(release []*apply.PastRun) bool {
-	return slices.ContainsFunc(release, func(r *apply.PastRun) bool { return r != nil && r.Before > 0 })
+func hasEarlierRelease(release []*revisions.PastRun) bool {
+	return slices.ContainsFunc(release, func(r *revisions.PastRun) bool { return r != nil && r.Before > 0 })
 }
 
 func changedNoHost(failed notes.Call) bool { return failed.Run == "" }
 
 // failedApplies returns the user's recent failed applies that stop the rollback of a release, which may be nil.
-func (c *releaseChooser) failedApplies(release []*apply.PastRun) []notes.Call {
+func (c *releaseChooser) failedApplies(release []*revisions.PastRun) []notes.Call {
 	call := c.fleet.Call
 	for _, r := range release {
 		if r != nil {
@@ -173,10 +174,10 @@ func (c *releaseChooser) failedApplies(release []*apply.PastRun) []notes.Call {
 // isCoveredByJournals reports whether the choice of a release has taken the run with this id into account: the run is
 // part of the release, or the hosts recorded its failure or its undo. That is not so if the run only repaired drift,
 // brought an older release, or changed only hosts that are unreachable now.
-func (c *releaseChooser) isCoveredByJournals(id string, release []*apply.PastRun) bool {
+func (c *releaseChooser) isCoveredByJournals(id string, release []*revisions.PastRun) bool {
 	isRecorded, isOtherRelease := false, false
 	for i, chosen := range release {
-		past := cmp.Or(c.fleet.targets[i].past, &apply.PastRuns{})
+		past := cmp.Or(c.fleet.targets[i].past, &revisions.PastRuns{})
 		isRecorded = isRecorded || slices.Contains(past.Attempts, id)
 		for _, run := range past.Undoable {
 			if run.Origin.Run != id {
@@ -192,7 +193,7 @@ func (c *releaseChooser) isCoveredByJournals(id string, release []*apply.PastRun
 }
 
 // setUndoCommands makes each reachable host undo its element of runs. If runs is nil, no host changes.
-func (c *releaseChooser) setUndoCommands(runs []*apply.PastRun, hasEarlierRelease bool) {
+func (c *releaseChooser) setUndoCommands(runs []*revisions.PastRun, hasEarlierRelease bool) {
 	for i, t := range c.fleet.targets {
 		if t.past != nil && runs == nil {
 			t.isUnaffected = true
@@ -207,8 +208,8 @@ func (c *releaseChooser) setUndoCommands(runs []*apply.PastRun, hasEarlierReleas
 }
 
 // interruptedAttempt returns an interrupted run that recorded no change and so needs only crash recovery, or nil.
-func interruptedAttempt(past *apply.PastRuns) *apply.PastRun {
-	if i := slices.IndexFunc(past.Undoable, func(r apply.PastRun) bool { return r.IsInterrupted && !r.Changed }); i >= 0 {
+func interruptedAttempt(past *revisions.PastRuns) *revisions.PastRun {
+	if i := slices.IndexFunc(past.Undoable, func(r revisions.PastRun) bool { return r.IsInterrupted && !r.Changed }); i >= 0 {
 		return &past.Undoable[i]
 	}
 	return nil
@@ -217,7 +218,7 @@ func interruptedAttempt(past *apply.PastRuns) *apply.PastRun {
 // setUndoCommand sets t.command to undo the run r, or marks t unaffected if there is nothing to undo. If r first
 // installed the scroll on t, the undo is a destroy. That requires an earlier release on some host (hasEarlierRelease),
 // so that a rollback never removes a scroll from every host.
-func (t *target) setUndoCommand(r *apply.PastRun, hasEarlierRelease bool) {
+func (t *target) setUndoCommand(r *revisions.PastRun, hasEarlierRelease bool) {
 	hasSomethingToUndo := r != nil && (r.Changed || r.IsInterrupted || r.Before != 0)
 	if !hasSomethingToUndo {
 		t.isUnaffected = true
@@ -236,7 +237,7 @@ func (t *target) setUndoCommand(r *apply.PastRun, hasEarlierRelease bool) {
 
 // undoCommands returns a shell line that undoes a release. Revision numbers vary by host, so the line has one golem
 // command for each revision to roll back to.
-func (c *releaseChooser) undoCommands(release []*apply.PastRun) string {
+func (c *releaseChooser) undoCommands(release []*revisions.PastRun) string {
 	groups := groupBy(c.fleet.targets, func(t *target) string {
 		if r := release[slices.Index(c.fleet.targets, t)]; r != nil {
 			return c.fleet.Command.Selection.UndoArgs(r)
@@ -261,18 +262,18 @@ func (c *releaseChooser) noteUncertainHosts() {
 // prepareUpgradeRollback marks the hosts that the newest upgrade did not change as unaffected, so that they do not roll
 // back an older upgrade. Upgrades started without --on have no run ID, and all count as the same upgrade.
 func (c *releaseChooser) prepareUpgradeRollback(ctx context.Context) {
-	runs := make([]*apply.PastRun, len(c.fleet.targets))
+	runs := make([]*revisions.PastRun, len(c.fleet.targets))
 	c.fleet.forEachParallel(ctx, c.fleet.targets, nil, func(t *target) {
-		var past *apply.PastRuns
+		var past *revisions.PastRuns
 		if past, t.err = c.fleet.queryPastRuns(ctx, t, port.UpgradeLineage); t.err == nil && len(past.Undoable) > 0 {
 			runs[slices.Index(c.fleet.targets, t)] = &past.Undoable[0]
 		}
 	})
-	upgrades := slices.DeleteFunc(slices.Clone(runs), func(r *apply.PastRun) bool { return r == nil })
+	upgrades := slices.DeleteFunc(slices.Clone(runs), func(r *revisions.PastRun) bool { return r == nil })
 	if len(upgrades) == 0 {
 		return // each host reports why there is nothing to roll back
 	}
-	newest := slices.MaxFunc(upgrades, func(a, b *apply.PastRun) int { return a.Started.Compare(b.Started) })
+	newest := slices.MaxFunc(upgrades, func(a, b *revisions.PastRun) int { return a.Started.Compare(b.Started) })
 	for i, t := range c.fleet.targets {
 		isChanged := runs[i] != nil && runs[i].Origin.Run == newest.Origin.Run
 		t.isUnaffected, t.origin.Undoes = t.err == nil && !isChanged, newest.Origin.Run
@@ -281,7 +282,7 @@ func (c *releaseChooser) prepareUpgradeRollback(ctx context.Context) {
 
 // queryPastRuns asks a host for the named scroll's runs that can be rolled back; "" means all scrolls. For runs started
 // with --on, the start time is taken from the run ID, so that it does not depend on the host's clock.
-func (f *Fleet) queryPastRuns(ctx context.Context, t *target, name string) (*apply.PastRuns, error) {
+func (f *Fleet) queryPastRuns(ctx context.Context, t *target, name string) (*revisions.PastRuns, error) {
 	asked := time.Now()
 	a, err := f.query(ctx, t, request{QueryRuns: &name, Selection: f.Command.Selection})
 	if err == nil && a.Runs == nil {
@@ -291,7 +292,7 @@ func (f *Fleet) queryPastRuns(ctx context.Context, t *target, name string) (*app
 		return nil, err
 	}
 	isClockWrong := a.Now.Before(asked.Add(-maxClockSkew)) || a.Now.After(time.Now().Add(maxClockSkew))
-	for _, runs := range [][]apply.PastRun{a.Runs.Newest, a.Runs.Undoable} {
+	for _, runs := range [][]revisions.PastRun{a.Runs.Newest, a.Runs.Undoable} {
 		for i, run := range runs {
 			if at, ok := RunStartTime(run.Origin.Run); ok {
 				runs[i].Started = at

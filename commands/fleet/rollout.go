@@ -9,8 +9,8 @@ import (
 
 	"golem/apply"
 	"golem/commands/fleet/notes"
+	"golem/internal/phrases"
 	"golem/plan"
-	"golem/reconcilers/port"
 )
 
 // Plan shows each host's plan, and saves them for --out.
@@ -180,11 +180,11 @@ func (f *Fleet) confirmHost(ctx context.Context, t *target) {
 	within := f.Command.ConfirmWithin
 	rollsBack := fmt.Sprintf("it rolls the run back by itself, %s after its end", plan.Lasting(within))
 	if ctx.Err() != nil {
-		t.postRunErrors = append(t.postRunErrors, port.WithHint("not confirmed, because golem was interrupted", rollsBack+"; golem --on "+t.Name+" confirm keeps it"))
+		t.postRunErrors = append(t.postRunErrors, phrases.WithHint("not confirmed, because golem was interrupted", rollsBack+"; golem --on "+t.Name+" confirm keeps it"))
 		return
 	}
 	if err := f.dialer.reconnect(ctx, t, min(within, time.Minute)); err != nil {
-		t.postRunErrors = append(t.postRunErrors, port.WrapWithHint(fmt.Errorf("not confirmed, because golem cannot log in any more: %w", err), rollsBack))
+		t.postRunErrors = append(t.postRunErrors, phrases.WrapWithHint(fmt.Errorf("not confirmed, because golem cannot log in any more: %w", err), rollsBack))
 		return
 	}
 	o, err := f.runRemote(ctx, t, t.command.withOtherCommand("confirm"), JobOptions{OutcomeID: newTicket()}, "confirming")
@@ -192,6 +192,6 @@ func (f *Fleet) confirmHost(ctx context.Context, t *target) {
 		err = &remoteError{o}
 	}
 	if t.isConfirmed = err == nil; err != nil {
-		t.postRunErrors = append(t.postRunErrors, port.WrapWithHint(fmt.Errorf("not confirmed: %w", err), rollsBack))
+		t.postRunErrors = append(t.postRunErrors, phrases.WrapWithHint(fmt.Errorf("not confirmed: %w", err), rollsBack))
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"golem/commands/fleet/rollout"
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -211,7 +212,7 @@ func NewPlanText(scroll string, hasWaited bool) string {
 
 // DeclinedError returns the error of a scroll whose second plan the user has declined.
 func DeclinedError(scroll string) error {
-	return port.WithHint("the new plan of "+scroll+" was not approved; the changes of the earlier scrolls stay",
+	return phrases.WithHint("the new plan of "+scroll+" was not approved; the changes of the earlier scrolls stay",
 		"run the command again to go on, or undo them with golem rollback")
 }
 

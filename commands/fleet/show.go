@@ -13,8 +13,8 @@ import (
 
 	"golem/apply"
 	"golem/internal/pattern"
+	"golem/internal/phrases"
 	"golem/plan"
-	"golem/reconcilers/port"
 	"golem/reconcilers/verify/checks"
 	"golem/scrolls"
 )
@@ -191,7 +191,7 @@ func (f *Fleet) showErrors(targets []*target, subject func([]*target) string) {
 				f.Screen.PrintMessage(subject(g.targets) + ":")
 				f.Screen.PrintError(err)
 			} else {
-				f.Screen.PrintError(port.WrapWithHint(fmt.Errorf("%s: %w", subject(g.targets), err), f.addOnFlag(port.HintOf(err), g.targets...)))
+				f.Screen.PrintError(phrases.WrapWithHint(fmt.Errorf("%s: %w", subject(g.targets), err), f.addOnFlag(phrases.HintOf(err), g.targets...)))
 			}
 		}
 	}

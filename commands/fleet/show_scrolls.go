@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"golem/apply"
+	"golem/internal/phrases"
 	"golem/plan"
-	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -31,12 +31,12 @@ func InventoryNotes(inventory *scrolls.Inventory, hosts []*Host, usesTheirScroll
 
 // WaitingText continues a sentence like "On web1, " about a scroll that cannot be planned yet.
 func WaitingText(scroll string, earlier []string, reason string) string {
-	return "the scroll " + scroll + " is waiting for " + port.AndList(earlier) + ", because it cannot be planned yet: " + strings.TrimSuffix(reason, ".") + "."
+	return "the scroll " + scroll + " is waiting for " + phrases.AndList(earlier) + ", because it cannot be planned yet: " + strings.TrimSuffix(reason, ".") + "."
 }
 
 // UnsavedText is like WaitingText, for a scroll that a plan file lists without a plan.
 func UnsavedText(scroll string, earlier []string) string {
-	return "the saved plan lacks the scroll " + scroll + ", which was waiting for " + port.AndList(earlier) + "."
+	return "the saved plan lacks the scroll " + scroll + ", which was waiting for " + phrases.AndList(earlier) + "."
 }
 
 func firstLine(text string) string {
@@ -81,7 +81,7 @@ func (f *Fleet) noteScrolls() {
 // skippedScrolls says which scrolls a host has skipped, although it took part in the run.
 func skippedScrolls(hosts []*hostRun) []string {
 	groups := groupBy(hosts, func(h *hostRun) string {
-		names := port.AndList(convertEach(filter(h.targets(), (*target).wasSkipped), (*target).name))
+		names := phrases.AndList(convertEach(filter(h.targets(), (*target).wasSkipped), (*target).name))
 		failed := filter(h.targets(), func(t *target) bool { return t.stopsRollout() && t.exitCode() != exitInterrupted })
 		switch {
 		case names == "" || h.cannotBePlanned():

@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 )
 
 // A sudoTrial tests the sudo password on one host before sending it to any other. A password that fails this test is
@@ -64,7 +64,7 @@ func (d *dialer) sendPassword(ctx context.Context, h *Host, c *conn) error {
 	}
 	const hint = "golem uses one password for all hosts: that of the user who logs in"
 	if refusedBy != nil {
-		return port.WithHint("sudo on "+refusedBy.Name+" refused the password, so golem did not send it again", hint)
+		return phrases.WithHint("sudo on "+refusedBy.Name+" refused the password, so golem did not send it again", hint)
 	}
 	c.idleTimer.Reset(loginTimeout)
 	if err := c.write([]byte(password + "\n")); err != nil {
@@ -80,7 +80,7 @@ func (d *dialer) sendPassword(ctx context.Context, h *Host, c *conn) error {
 		if isTrial {
 			t.refusedBy = h
 		}
-		return port.WithHint("sudo refused the password", hint)
+		return phrases.WithHint("sudo refused the password", hint)
 	}
 	return nil
 }

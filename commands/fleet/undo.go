@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"golem/apply"
+	"golem/apply/revisions"
+	"golem/internal/phrases"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -49,7 +51,7 @@ func (r *hostRunner) undoScroll(ctx context.Context, t *target) bool {
 	if err := r.runRollback(ctx, t); err != nil {
 		t.hasOnlyFailedUndo = !hadFailed
 		hint := "golem --on " + t.Name + " history shows where it stands"
-		t.postRunErrors = append(t.postRunErrors, port.WrapWithHint(fmt.Errorf("not rolled back: %w", err), cmp.Or(port.HintOf(err), hint)))
+		t.postRunErrors = append(t.postRunErrors, phrases.WrapWithHint(fmt.Errorf("not rolled back: %w", err), cmp.Or(phrases.HintOf(err), hint)))
 		return false
 	}
 	t.isUndone = true
@@ -104,7 +106,7 @@ func (r *hostRunner) scrollUndoCommand(ctx context.Context, t *target) (*Command
 	if err != nil {
 		return nil, err
 	}
-	i := slices.IndexFunc(past.Newest, func(run apply.PastRun) bool { return run.Origin.Run == r.fleet.origin.Run })
+	i := slices.IndexFunc(past.Newest, func(run revisions.PastRun) bool { return run.Origin.Run == r.fleet.origin.Run })
 	switch {
 	case i < 0 && t.applyOutcome != nil:
 		return nil, errors.New("another run has changed the scroll since")
@@ -133,7 +135,7 @@ func (r *hostRunner) upgradeUndoCommand(ctx context.Context, t *target) (*Comman
 	case !isNewest:
 		return nil, nil
 	case past.Undoable[0].Stays != "":
-		return nil, port.WithHint(past.Undoable[0].Stays, "if its data allows that: golem rollback --upgrade")
+		return nil, phrases.WithHint(past.Undoable[0].Stays, "if its data allows that: golem rollback --upgrade")
 	}
 	return new(t.command.withOtherCommand(state.CommandRollback, "--upgrade", "--auto-approve")), nil
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -60,7 +61,7 @@ func (c *releaseChooser) findUndoneCommits(ctx context.Context) {
 			switch {
 			case slices.ContainsFunc(undone, isPeer):
 				hint := "another run brought it here; to undo that run, too: golem rollback --name " + host.CommandText([]string{own.Scroll})
-				t.postRunErrors = append(t.postRunErrors, port.WithHint(text, hint))
+				t.postRunErrors = append(t.postRunErrors, phrases.WithHint(text, hint))
 			case slices.ContainsFunc(undone, hasCommit):
 				t.undoneCommits = append(t.undoneCommits, text)
 			}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/commands/fleet/notes"
 	"golem/commands/fleet/rollout"
 	"golem/commands/status"
@@ -95,18 +96,18 @@ type request struct {
 	// Args is the command line. Its flags name the host's root and journal.
 	Args []scrolls.ExactText `json:",omitempty"`
 
-	Facts             bool               `json:",omitempty"`
-	Disk              *scrolls.DiskQuery `json:",omitempty"`
-	Data              *dataQuery         `json:",omitempty"`
-	QueryMissingFiles []string           `json:",omitempty"` // asks which of these files, by hash, must be uploaded
-	QueryRuns         *string            `json:",omitempty"` // asks for the past runs of the named scroll; "" means all
-	Selection         apply.Selection    `json:",omitzero"`  // narrows QueryRuns
-	QueryCommit       *string            `json:",omitempty"` // asks for the last applied commit of the named scroll
-	QueryCheckouts    bool               `json:",omitempty"` // asks for the checkouts of all scrolls
-	QueryClones       bool               `json:",omitempty"` // asks for the AppliedClones
-	QueryReboot       bool               `json:",omitempty"` // asks for the progress of the last reboot
-	QueryOutcome      string             `json:",omitempty"` // asks for the outcome of an earlier job, by its OutcomeID
-	Order             *JobOptions        `json:",omitempty"`
+	Facts             bool                `json:",omitempty"`
+	Disk              *scrolls.DiskQuery  `json:",omitempty"`
+	Data              *dataQuery          `json:",omitempty"`
+	QueryMissingFiles []string            `json:",omitempty"` // asks which of these files, by hash, must be uploaded
+	QueryRuns         *string             `json:",omitempty"` // asks for the past runs of the named scroll; "" means all
+	Selection         revisions.Selection `json:",omitzero"`  // narrows QueryRuns
+	QueryCommit       *string             `json:",omitempty"` // asks for the last applied commit of the named scroll
+	QueryCheckouts    bool                `json:",omitempty"` // asks for the checkouts of all scrolls
+	QueryClones       bool                `json:",omitempty"` // asks for the AppliedClones
+	QueryReboot       bool                `json:",omitempty"` // asks for the progress of the last reboot
+	QueryOutcome      string              `json:",omitempty"` // asks for the outcome of an earlier job, by its OutcomeID
+	Order             *JobOptions         `json:",omitempty"`
 	// RecordRollback asks the host to store or remove this note.
 	RecordRollback *notes.MissedRollback `json:",omitempty"`
 	// Scroll is the encoded scroll for this and all later commands on the connection.
@@ -132,7 +133,7 @@ type response struct {
 	Commit  string                `json:",omitempty"`
 	Matched string                `json:",omitempty"` // the commit of the host's status.Match, sent with Commit
 	Clones  AppliedClones         `json:",omitempty"`
-	Runs    *apply.PastRuns       `json:",omitempty"`
+	Runs    *revisions.PastRuns   `json:",omitempty"`
 	Now     time.Time             `json:",omitzero"` // the host's clock, sent with Runs
 	Reboot  *apply.RebootProgress `json:",omitempty"`
 	Outcome *Outcome              `json:",omitempty"`

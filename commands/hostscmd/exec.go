@@ -13,7 +13,7 @@ import (
 	"golem/commands/fleet"
 	"golem/commands/load"
 	"golem/commands/remote"
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 )
 
 type execOptions struct {
@@ -42,9 +42,9 @@ func ExecCommand() *command.Spec {
 func (opts *execOptions) check(env *command.Env) error {
 	switch {
 	case !env.IsRemote():
-		return port.WithHint("exec: it needs --on, which names the hosts", "golem --on @all exec -- uptime")
+		return phrases.WithHint("exec: it needs --on, which names the hosts", "golem --on @all exec -- uptime")
 	case strings.TrimSpace(env.Args.First()) == "":
-		return port.WithHint("exec: it needs a command", "golem "+env.HostFlagsText()+" exec -- uptime")
+		return phrases.WithHint("exec: it needs a command", "golem "+env.HostFlagsText()+" exec -- uptime")
 	case opts.raw && env.UI.JSON:
 		return env.Usagef("--raw does not go with --json")
 	case opts.timeout.IsSet && opts.timeout.Value <= 0:

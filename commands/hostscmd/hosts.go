@@ -15,8 +15,8 @@ import (
 	"golem/commands/command"
 	"golem/commands/fleet"
 	"golem/commands/load"
+	"golem/internal/phrases"
 	"golem/plan"
-	"golem/reconcilers/port"
 	"golem/scrolls"
 )
 
@@ -96,13 +96,13 @@ func selectMembers(ctx context.Context, env *command.Env, loader *load.Loader) (
 	case err != nil:
 		return nil, err
 	case inventory == nil:
-		return nil, port.WithHint("hosts: there is no inventory", fleet.NoInventoryHint)
+		return nil, phrases.WithHint("hosts: there is no inventory", fleet.NoInventoryHint)
 	case len(words) == 0:
 		return inventory.Hosts, nil
 	}
 	selected, err := fleet.SelectHosts(words, inventory, false)
 	if err != nil && !env.IsRemote() { // the errors are worded for --on
-		return nil, port.WithHint("hosts"+strings.TrimPrefix(err.Error(), "--on"), port.HintOf(err))
+		return nil, phrases.WithHint("hosts"+strings.TrimPrefix(err.Error(), "--on"), phrases.HintOf(err))
 	}
 	for _, h := range selected {
 		if h.InventoryEntry == nil {
@@ -110,7 +110,7 @@ func selectMembers(ctx context.Context, env *command.Env, loader *load.Loader) (
 			if h.SuggestedName != "" {
 				hint = "did you mean " + h.SuggestedName + "?"
 			}
-			return nil, port.WithHint(fmt.Sprintf("hosts %s: %s has no such host", h.Name, inventory.Path), hint)
+			return nil, phrases.WithHint(fmt.Sprintf("hosts %s: %s has no such host", h.Name, inventory.Path), hint)
 		}
 		if !slices.Contains(members, h.InventoryEntry) {
 			members = append(members, h.InventoryEntry)

@@ -13,9 +13,10 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"golem/apply"
+	"golem/apply/admin"
 	"golem/commands/command"
 	"golem/commands/display"
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/backup"
 	"golem/reconcilers/data/checkpoint"
@@ -100,11 +101,11 @@ func backupFromArgs(env *command.Env, r *state.Reader) (*state.Kept, error) {
 func findBackup(r *state.Reader, text string) (*state.Kept, error) {
 	id, err := strconv.ParseInt(text, 10, 64)
 	if err != nil {
-		return nil, port.WithHint(fmt.Sprintf("find backup %q: it is not a number", text), backupsHint)
+		return nil, phrases.WithHint(fmt.Sprintf("find backup %q: it is not a number", text), backupsHint)
 	}
 	k, err := r.KeptByID(id)
 	if errors.Is(err, state.ErrMissing) {
-		return nil, port.WithHint(fmt.Sprintf("find backup %d: there is none", id), backupsHint)
+		return nil, phrases.WithHint(fmt.Sprintf("find backup %d: there is none", id), backupsHint)
 	}
 	return k, err
 }
@@ -170,7 +171,7 @@ func deleteBackups(ctx context.Context, env *command.Env, backups []*state.Kept)
 	for _, k := range backups {
 		ids = append(ids, k.ID)
 	}
-	dropped, err := apply.DeleteBackups(journal, ids)
+	dropped, err := admin.DeleteBackups(journal, ids)
 	if err != nil {
 		return result, errors.Join(err, journal.Close())
 	}

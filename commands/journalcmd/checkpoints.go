@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"golem/commands/command"
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/data/history"
@@ -76,7 +77,7 @@ func findCheckpoint(env *command.Env, id string) (*checkpoint.Checkpoint, error)
 	}
 	at := slices.IndexFunc(all, func(c *checkpoint.Checkpoint) bool { return c.ID == id })
 	if at < 0 {
-		return nil, port.WithHint(fmt.Sprintf("find checkpoint %s: there is none", id), backupsHint)
+		return nil, phrases.WithHint(fmt.Sprintf("find checkpoint %s: there is none", id), backupsHint)
 	}
 	return all[at], nil
 }
@@ -87,7 +88,7 @@ func refuseCheckpoint(env *command.Env, id string) error {
 	if err != nil {
 		return err
 	}
-	return port.WithHint(fmt.Sprintf("%s is a checkpoint, and no single file", id), fmt.Sprintf("golem rollback --data-from %s@%s restores it", c.Scroll, c.ID))
+	return phrases.WithHint(fmt.Sprintf("%s is a checkpoint, and no single file", id), fmt.Sprintf("golem rollback --data-from %s@%s restores it", c.Scroll, c.ID))
 }
 
 func deleteCheckpoints(ctx context.Context, env *command.Env, all []*checkpoint.Checkpoint) error {
@@ -97,7 +98,7 @@ func deleteCheckpoints(ctx context.Context, env *command.Env, all []*checkpoint.
 	}
 	store := checkpoint.StoreOn(env.Host)
 	if store.HasPending() {
-		return errors.Join(port.WithHint("delete a checkpoint: an interrupted run may still need it", "run golem recover first"), journal.Close())
+		return errors.Join(phrases.WithHint("delete a checkpoint: an interrupted run may still need it", "run golem recover first"), journal.Close())
 	}
 	for _, c := range all {
 		err = errors.Join(err, store.Delete(c))

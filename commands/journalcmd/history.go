@@ -16,10 +16,12 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/commands/command"
 	"golem/commands/load"
 	"golem/commands/remote"
 	"golem/commands/runcmd"
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/port"
 	"golem/state"
@@ -83,16 +85,16 @@ func changedLeaves(rev *state.Revision, withSteps []string) (names []string) {
 
 // printNewestRelease names the revision that golem rollback would undo, if rollback would skip the last revision (a
 // repair, for example). It prints only to a terminal, so that piped output stays a plain table.
-func printNewestRelease(out *plan.Printer, r *state.Reader, revisions []*state.Revision) error {
-	if len(revisions) == 0 || out.Columns(0) == 0 {
+func printNewestRelease(out *plan.Printer, r *state.Reader, all []*state.Revision) error {
+	if len(all) == 0 || out.Columns(0) == 0 {
 		return nil
 	}
-	last := revisions[len(revisions)-1]
+	last := all[len(all)-1]
 	if last.Lineage == port.UpgradeLineage || (last.ChangesScroll() && !last.Run.GoesBack()) {
 		return nil
 	}
-	past, err := apply.ReadPastRuns(r, last.Lineage)
-	release := cmp.Or(apply.ChooseRollback([]*apply.PastRuns{past}, nil).Release...)
+	past, err := revisions.ReadPastRuns(r, last.Lineage)
+	release := cmp.Or(revisions.ChooseRollback([]*revisions.PastRuns{past}, nil).Release...)
 	if err != nil || release == nil || release.Before == 0 {
 		return err
 	}
@@ -234,7 +236,7 @@ func revisionToCompare(r *state.Reader, rev *state.Revision, other string) (*sta
 		if other == "" {
 			return nil, nil // the previous revision was pruned
 		}
-		return nil, port.WithHint(fmt.Sprintf("compare with %s: there is no such revision of %s", other, rev.Lineage), historyHint)
+		return nil, phrases.WithHint(fmt.Sprintf("compare with %s: there is no such revision of %s", other, rev.Lineage), historyHint)
 	}
 	return was, err
 }
@@ -261,7 +263,7 @@ func findRevision(r *state.Reader, lineage, id string) (*state.Revision, error) 
 	}
 	number, err := strconv.Atoi(id)
 	if err != nil {
-		return nil, port.WithHint(fmt.Sprintf("show: %q is neither a revision nor a plan file", id), "write a number, or NAME@NUMBER; "+historyHint)
+		return nil, phrases.WithHint(fmt.Sprintf("show: %q is neither a revision nor a plan file", id), "write a number, or NAME@NUMBER; "+historyHint)
 	}
 	var names []string
 	for _, rev := range all {
@@ -269,7 +271,7 @@ func findRevision(r *state.Reader, lineage, id string) (*state.Revision, error) 
 	}
 	slices.Sort(names)
 	if names = slices.Compact(names); lineage == "" && len(names) > 1 {
-		return nil, port.WithHint(
+		return nil, phrases.WithHint(
 			"show: there are several scrolls here: "+strings.Join(names, ", "),
 			fmt.Sprintf("name one, like %s@%d", names[0], number),
 		)
@@ -278,9 +280,9 @@ func findRevision(r *state.Reader, lineage, id string) (*state.Revision, error) 
 		return r.Revision(newest.Lineage, number)
 	}
 	if number > 0 && number < newest.Number {
-		return nil, port.WithHint(fmt.Sprintf("show: revision %d was pruned", number), historyHint)
+		return nil, phrases.WithHint(fmt.Sprintf("show: revision %d was pruned", number), historyHint)
 	}
-	return nil, port.WithHint(
+	return nil, phrases.WithHint(
 		fmt.Sprintf("show: there is no revision %d", number),
 		fmt.Sprintf("the newest is %s@%d; %s", newest.Lineage, newest.Number, historyHint),
 	)

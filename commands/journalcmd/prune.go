@@ -10,15 +10,15 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"golem/apply"
+	"golem/apply/admin"
 	"golem/commands/command"
 	"golem/commands/modules"
 	"golem/commands/runcmd"
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/data/history"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -79,7 +79,7 @@ func (opts *pruneOptions) run(ctx context.Context, env *command.Env) error {
 }
 
 type pruneResult struct {
-	*apply.Pruned
+	*admin.Pruned
 	Secrets *secretsResult `json:"secrets,omitempty"`
 
 	forCheckpoints []string // the revisions from which old history stays for checkpoints, like "web@3"
@@ -90,7 +90,7 @@ func pruneHistory(env *command.Env, journal *state.Journal, before time.Time) (r
 	if err != nil {
 		return result, err
 	}
-	if result.Pruned, err = apply.Prune(journal, before, 1); err != nil {
+	if result.Pruned, err = admin.Prune(journal, before, 1); err != nil {
 		return result, err
 	}
 	for _, scroll := range slices.Sorted(maps.Keys(oldest)) {
@@ -107,13 +107,13 @@ func pruneHistory(env *command.Env, journal *state.Journal, before time.Time) (r
 
 // A secretsResult describes the effects of --secrets, and the places that may still hold an old value.
 type secretsResult struct {
-	EndedRollbacks  []apply.EndedRollbacks `json:"ended_rollbacks"`
+	EndedRollbacks  []admin.EndedRollbacks `json:"ended_rollbacks"`
 	DeletedReleases []string               `json:"deleted_releases"`
 	MayRemainIn     []string               `json:"may_remain_in"`
 }
 
 func pruneSecrets(env *command.Env, journal *state.Journal, before time.Time) (pruneResult, error) {
-	pruned, ended, err := apply.PruneSecrets(journal, before)
+	pruned, ended, err := admin.PruneSecrets(journal, before)
 	if err != nil {
 		return pruneResult{}, err
 	}
@@ -154,7 +154,7 @@ func placesThatStay(journal string, backups, pendingUndos int, busyReleases, reu
 
 func (r pruneResult) print(out *plan.Printer) error {
 	if len(r.forCheckpoints) > 0 {
-		return out.Say("%s The history since %s stays, because checkpoints need it: see golem backups list.", r.Sentence(), plan.Printable(port.AndList(r.forCheckpoints)))
+		return out.Say("%s The history since %s stays, because checkpoints need it: see golem backups list.", r.Sentence(), plan.Printable(phrases.AndList(r.forCheckpoints)))
 	}
 	if r.Secrets == nil {
 		return out.Say("%s", r.Sentence())

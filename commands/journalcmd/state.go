@@ -9,10 +9,11 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"golem/apply"
+	"golem/apply/admin"
 	"golem/commands/command"
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/data/checkpoint"
-	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -127,7 +128,7 @@ func (opts *stateOptions) forgetKey(ctx context.Context, env *command.Env) error
 	found := opts.found
 	journal, err := checkAndOpenJournal(ctx, env, func(snap *state.Snapshot) error {
 		key = resolveKey(env.Args.First(), snap)
-		if _, ok := snap.InForce(key); !ok && (found || !apply.CanForget(snap, key)) {
+		if _, ok := snap.InForce(key); !ok && (found || !admin.CanForget(snap, key)) {
 			return unknownKeyError("forget", key, snap)
 		}
 		return nil
@@ -135,7 +136,7 @@ func (opts *stateOptions) forgetKey(ctx context.Context, env *command.Env) error
 	if err != nil {
 		return err
 	}
-	rev, err := apply.Forget(ctx, apply.Options{Journal: journal, Host: env.Host, Lineage: env.Global.Name, Run: env.NewRun("state forget", nil)}, key, found)
+	rev, err := admin.Forget(ctx, apply.Options{Journal: journal, Host: env.Host, Lineage: env.Global.Name, Run: env.NewRun("state forget", nil)}, key, found)
 	if err = errors.Join(err, journal.Close()); err != nil {
 		return err
 	}
@@ -154,12 +155,12 @@ func moveKey(ctx context.Context, env *command.Env) error {
 		if _, ok := snap.InForce(key); !ok {
 			return unknownKeyError("move", key, snap)
 		}
-		return apply.CheckMove(snap, key, to)
+		return admin.CheckMove(snap, key, to)
 	})
 	if err != nil {
 		return err
 	}
-	moved, err := apply.Move(apply.Options{Journal: journal, Host: env.Host, Run: env.NewRun("state move", nil)}, key, to)
+	moved, err := admin.Move(apply.Options{Journal: journal, Host: env.Host, Run: env.NewRun("state move", nil)}, key, to)
 	if err = errors.Join(err, journal.Close()); err != nil {
 		return err
 	}
@@ -178,14 +179,14 @@ func renameScroll(ctx context.Context, env *command.Env) error {
 			return err
 		}
 		if checkpoint.StoreOn(env.Host).HasPending() {
-			return port.WithHint(fmt.Sprintf("rename %q: an interrupted run has left a checkpoint unfinished", old), "run golem recover first")
+			return phrases.WithHint(fmt.Sprintf("rename %q: an interrupted run has left a checkpoint unfinished", old), "run golem recover first")
 		}
-		return apply.CheckRename(snap, old, name)
+		return admin.CheckRename(snap, old, name)
 	})
 	if err != nil {
 		return err
 	}
-	if err = apply.Rename(journal, old, name); err == nil {
+	if err = admin.Rename(journal, old, name); err == nil {
 		err = checkpoint.StoreOn(env.Host).Rename(old, name)
 	}
 	if err := errors.Join(err, journal.Close()); err != nil {
@@ -250,7 +251,7 @@ func unknownKeyError(verb string, key scrolls.Key, snap *state.Snapshot) error {
 	for _, a := range snap.Applied {
 		keys = append(keys, string(a.Key))
 	}
-	return port.WithHint(fmt.Sprintf("%s %s: golem manages no such key", verb, key),
+	return phrases.WithHint(fmt.Sprintf("%s %s: golem manages no such key", verb, key),
 		command.DidYouMean(string(key), keys, "golem state list shows the keys that golem manages"))
 }
 

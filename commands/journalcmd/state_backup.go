@@ -12,6 +12,7 @@ import (
 	"golem/commands/command"
 	"golem/commands/runcmd"
 	"golem/commands/secrets"
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/port"
 	"golem/state"
@@ -60,7 +61,7 @@ func backUpJournal(_ context.Context, env *command.Env) error {
 		return err
 	}
 	return env.UI.PrintResult("backup", result, func(out *plan.Printer) error {
-		return out.Say("Copied: the whole journal is in %s (%s). It holds secrets of this host.", plan.Printable(result.File), port.BytesText(result.Bytes))
+		return out.Say("Copied: the whole journal is in %s (%s). It holds secrets of this host.", plan.Printable(result.File), phrases.BytesText(result.Bytes))
 	})
 }
 
@@ -183,7 +184,7 @@ func checkHostIsCopy(ctx context.Context, env *command.Env) error {
 		}
 		p, err := runcmd.PlanRepair(ctx, env, name, r, snap)
 		if err != nil {
-			return errors.Join(err, port.WithHint("rebind the journal: golem cannot compare this host with the scroll "+name, hint))
+			return errors.Join(err, phrases.WithHint("rebind the journal: golem cannot compare this host with the scroll "+name, hint))
 		}
 		drift := plan.CompareDrift(p, nil)
 		differing, all = differing+len(drift.Moved), all+len(drift.Moved)+drift.Still
@@ -191,7 +192,7 @@ func checkHostIsCopy(ctx context.Context, env *command.Env) error {
 	if differing == 0 || 3*differing < all {
 		return nil
 	}
-	return port.WithHint(fmt.Sprintf("rebind the journal: this host differs in %d of %s, so an undo could damage it",
+	return phrases.WithHint(fmt.Sprintf("rebind the journal: this host differs in %d of %s, so an undo could damage it",
 		differing, plan.Count(all, "managed glyph", "managed glyphs")), hint)
 }
 

@@ -15,7 +15,7 @@ import (
 	"golem/commands/command"
 	"golem/commands/load"
 	"golem/commands/remote"
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 	"golem/state"
 )
 
@@ -57,7 +57,7 @@ func exportKey(_ context.Context, env *command.Env) error {
 		return err
 	}
 	if key == nil {
-		return port.WithHint("export the key for secrets: this host has none yet", `apply a scroll with a data "secret" block first`)
+		return phrases.WithHint("export the key for secrets: this host has none yet", `apply a scroll with a data "secret" block first`)
 	}
 	_, err = fmt.Fprintln(env.UI.Stdout, key.Hex())
 	return err
@@ -164,7 +164,7 @@ func (opts *stateOptions) approveNewKey(ctx context.Context, env *command.Env) e
 		}
 	}
 	if !env.UI.CanAsk() {
-		return port.WithHint("import the key: this host's secrets were made from another one, and there is no terminal to ask for approval",
+		return phrases.WithHint("import the key: this host's secrets were made from another one, and there is no terminal to ask for approval",
 			"--auto-approve imports it anyway; the next apply then changes every generated secret")
 	}
 	yes, err := env.UI.Ask(ctx, "This host's secrets were made from another key. The next apply changes them all.\nImport the key?")

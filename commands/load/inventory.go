@@ -12,7 +12,7 @@ import (
 
 	"golem/commands/command"
 	"golem/commands/fleet"
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -57,7 +57,7 @@ func (l *Loader) openInventory(ctx context.Context, path string) (*scrolls.Inven
 		return inventory, err
 	}
 	if _, err := inventory.ReadOutputs(); err != nil {
-		return nil, port.WrapWithHint(err, "take one whole version of it from git, and run golem --on @all output --save")
+		return nil, phrases.WrapWithHint(err, "take one whole version of it from git, and run golem --on @all output --save")
 	}
 	return inventory, nil
 }
@@ -228,6 +228,6 @@ func assignedScroll(m *scrolls.Member) (string, error) {
 }
 
 func differentScrollsError(m *scrolls.Member) error {
-	return port.WithHint(fmt.Sprintf("the groups of %s name different scrolls: %s", m.Name, strings.Join(m.Scrolls, ", ")),
+	return phrases.WithHint(fmt.Sprintf("the groups of %s name different scrolls: %s", m.Name, strings.Join(m.Scrolls, ", ")),
 		fmt.Sprintf("name one on the command line, or write scroll = … in host %q; to get all, write scrolls = [ … ] in the groups", m.Name))
 }

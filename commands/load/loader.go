@@ -16,9 +16,9 @@ import (
 	"golem/commands/command"
 	"golem/commands/fleet"
 	"golem/commands/secrets"
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers"
-	"golem/reconcilers/port"
 	"golem/reconcilers/system/facts"
 	"golem/reconcilers/verify/checks"
 	"golem/scrolls"
@@ -113,7 +113,7 @@ func (l *Loader) scrollPath() (string, error) {
 	path = cmp.Or(path, ".")
 	if plan.IsSaved(path) {
 		shown := plan.Printable(path)
-		return "", port.WithHint(
+		return "", phrases.WithHint(
 			fmt.Sprintf("read scroll %s: it is a saved plan", shown), fmt.Sprintf("golem show %s shows it, golem apply %s does it", shown, shown),
 		)
 	}
@@ -274,13 +274,13 @@ file "/etc/motd" {
 func (l *Loader) AddHint(err error) error {
 	if errors.Is(err, scrolls.ErrNoScroll) {
 		if _, statErr := os.Stat(scrolls.InventoryFile); statErr == nil && !l.env.IsRemote() && !l.env.Args.Present() {
-			return port.WrapWithHint(err, scrolls.InventoryFile+" is the inventory, and no scroll; did you mean --on @all?")
+			return phrases.WrapWithHint(err, scrolls.InventoryFile+" is the inventory, and no scroll; did you mean --on @all?")
 		}
-		return port.WrapWithHint(err, "golem new writes a first scroll. These five lines in a file main.hcl are one, too:\n"+exampleScroll)
+		return phrases.WrapWithHint(err, "golem new writes a first scroll. These five lines in a file main.hcl are one, too:\n"+exampleScroll)
 	}
 	if path := l.env.Args.First(); path != "" && errors.Is(err, fs.ErrNotExist) {
 		if _, statErr := os.Stat(path); errors.Is(statErr, fs.ErrNotExist) {
-			return port.WrapWithHint(err, "give the path of a .hcl file, of its directory, or of a saved plan; golem new writes a first scroll")
+			return phrases.WrapWithHint(err, "give the path of a .hcl file, of its directory, or of a saved plan; golem new writes a first scroll")
 		}
 	}
 	return err
@@ -288,7 +288,7 @@ func (l *Loader) AddHint(err error) error {
 
 // UnknownNameError reports that a command which needs only the scroll's name could not load the scroll.
 func UnknownNameError(verb string) error {
-	return port.WithHint(
+	return phrases.WithHint(
 		verb+": golem cannot read the scroll, so it does not know its name",
 		"golem "+verb+" --name NAME works without the scroll",
 	)

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"golem/commands/fleet"
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 	"golem/reconcilers/system/facts"
 	"golem/scrolls"
 )
@@ -71,7 +71,7 @@ func listScrolls(m *scrolls.Member, optionsFor func(*scrolls.Member) scrolls.Opt
 func checkExists(m *scrolls.Member, path string) error {
 	if err := scrolls.CheckPath(path); err != nil {
 		// The cause is copied as text, because AddHint would advise golem new for it.
-		return port.WithHint(fmt.Sprintf("list the scrolls of %s: %s", m.Name, err.Error()), "correct the path in the inventory, or remove it there")
+		return phrases.WithHint(fmt.Sprintf("list the scrolls of %s: %s", m.Name, err.Error()), "correct the path in the inventory, or remove it there")
 	}
 	return nil
 }
@@ -103,8 +103,8 @@ func selectByName(hosts []*fleet.Host, name string, isOnHost bool, optionsFor fu
 	case isOnHost:
 		return hosts, nil
 	}
-	return nil, port.WithHint(fmt.Sprintf("--name %s: no selected host has such a scroll in the inventory", name),
-		`for a host with "scrolls", --name selects one of them: `+port.AndList(slices.Compact(slices.Sorted(slices.Values(known)))))
+	return nil, phrases.WithHint(fmt.Sprintf("--name %s: no selected host has such a scroll in the inventory", name),
+		`for a host with "scrolls", --name selects one of them: `+phrases.AndList(slices.Compact(slices.Sorted(slices.Values(known)))))
 }
 
 // checkNotRenamed refuses a --name that would rename the scroll at path, for a host with "scrolls".
@@ -114,7 +114,7 @@ func (l *Loader) checkNotRenamed(path string, o scrolls.Options) error {
 		return nil
 	}
 	if own, err := scrolls.ReadName(path, o); err == nil && own != name { // the load reports any error
-		return port.WithHint(fmt.Sprintf(`--name %s: the scroll %s is named %s, and --name renames none for %s, which has "scrolls"`, name, path, own, o.Member.Name),
+		return phrases.WithHint(fmt.Sprintf(`--name %s: the scroll %s is named %s, and --name renames none for %s, which has "scrolls"`, name, path, own, o.Member.Name),
 			"leave out --name, or change the name in the scroll")
 	}
 	return nil
@@ -138,7 +138,7 @@ func SeveralScrollsError(what, host string, all []fleet.Scroll) error {
 	for _, s := range all {
 		names = append(names, cmp.Or(s.Name, s.Path))
 	}
-	return port.WithHint(fmt.Sprintf("%s takes one scroll, and %s has several: %s", what, host, port.AndList(names)), "select one with --name")
+	return phrases.WithHint(fmt.Sprintf("%s takes one scroll, and %s has several: %s", what, host, phrases.AndList(names)), "select one with --name")
 }
 
 // InventoryNotes returns the notes on the inventory's choices for the hosts.

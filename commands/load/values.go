@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"golem/apply"
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 	"golem/reconcilers/system/facts"
 	"golem/scrolls"
 )
@@ -108,7 +108,7 @@ func (l *Loader) readPipe(name string) ([]byte, error) {
 	case len(text) > maxPipeBytes:
 		return nil, fmt.Errorf("read variables %s: it is larger than %d MiB", name, maxPipeBytes>>20)
 	case len(text) == 0: // the writer, such as a decryption tool, may have failed: do not fall back to defaults
-		return nil, port.WithHint(fmt.Sprintf("read variables %s: the pipe is empty", name), "check that the program that writes into it succeeds")
+		return nil, phrases.WithHint(fmt.Sprintf("read variables %s: the pipe is empty", name), "check that the program that writes into it succeeds")
 	}
 	if l.pipedVarFiles == nil {
 		l.pipedVarFiles = map[string][]byte{}

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/mod/semver"
 
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 )
 
 // An Age compares the module version that a copy was made from with the version in this golem.
@@ -134,7 +134,7 @@ const maxFileSize = 16 << 20
 
 func readSmallFile(name string) ([]byte, error) {
 	if info, err := os.Stat(name); err == nil && info.Size() > maxFileSize {
-		return nil, port.WithHint(fmt.Sprintf("read %s: it is too large for a module (%d bytes; the limit is %d MiB)", name, info.Size(), maxFileSize>>20),
+		return nil, phrases.WithHint(fmt.Sprintf("read %s: it is too large for a module (%d bytes; the limit is %d MiB)", name, info.Size(), maxFileSize>>20),
 			"restore that file from git, or move the copy away and add the module again")
 	}
 	return os.ReadFile(name)

@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 )
 
 // OriginFile names the file in a module's copy that records the source module and golem's version (ADR 0107).
@@ -71,7 +71,7 @@ func readOrigin(dir string) (*origin, error) {
 }
 
 func damagedOriginError(cause error) error {
-	return port.WrapWithHint(fmt.Errorf("read %s: %w", OriginFile, cause), "restore that file from git, or move the copy away and add the module again")
+	return phrases.WrapWithHint(fmt.Errorf("read %s: %w", OriginFile, cause), "restore that file from git, or move the copy away and add the module again")
 }
 
 // unzip returns the files below a directory of a zip archive.

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 	"golem/scrolls"
 )
 
@@ -58,7 +58,7 @@ func (c *Copy) Update(version string) ([]Change, error) {
 		}
 		return changes, nil
 	case c.Age == Newer:
-		return nil, port.WithHint(fmt.Sprintf("it is from a newer golem (%s; this is %s); nothing was written", c.GolemVersion, version), "upgrade golem")
+		return nil, phrases.WithHint(fmt.Sprintf("it is from a newer golem (%s; this is %s); nothing was written", c.GolemVersion, version), "upgrade golem")
 	}
 	var conflicts []Conflict
 	for _, name := range fileNames(c.base, c.Module.files) {

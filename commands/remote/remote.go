@@ -14,7 +14,7 @@ import (
 	"golem/commands/fleet"
 	"golem/commands/load"
 	"golem/commands/ui"
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 	"golem/scrolls"
 )
 
@@ -64,7 +64,7 @@ func NewFleet(ctx context.Context, env *command.Env, loader *load.Loader, need S
 	if len(hosts) > 1 && env.Spec.SingleHost {
 		err := env.Usagef("it works on one host, and --on names %d", len(hosts))
 		if env.Spec.Name == "try" || env.Spec.Name == "console" {
-			return nil, port.WrapWithHint(err, "to run a command on all of them: golem "+env.HostFlagsText()+" exec -- COMMAND")
+			return nil, phrases.WrapWithHint(err, "to run a command on all of them: golem "+env.HostFlagsText()+" exec -- COMMAND")
 		}
 		return nil, err
 	}
@@ -193,7 +193,7 @@ func notInInventoryError(h *fleet.Host, inventory *scrolls.Inventory) error {
 	if h.SuggestedName != "" {
 		hint = "did you mean " + h.SuggestedName + "? If not, " + hint
 	}
-	return port.WithHint(fmt.Sprintf("--on %s: %s has no such host, and the current directory has no scroll", h.Name, inventory.Path), hint)
+	return phrases.WithHint(fmt.Sprintf("--on %s: %s has no such host, and the current directory has no scroll", h.Name, inventory.Path), hint)
 }
 
 // RunSavedPlan opens the plan file, checks that it has a plan for each host, sets f.SavedPlan, and calls run.
@@ -205,7 +205,7 @@ func RunSavedPlan(ctx context.Context, f *fleet.Fleet, file string, run func(con
 	defer saved.Close()
 	for _, h := range f.Hosts {
 		if !saved.Has(h.Name) {
-			return port.WithHint(fmt.Sprintf("read the plan file %s: it has no plan for %s", file, h.Name), "it has plans for "+saved.Hosts())
+			return phrases.WithHint(fmt.Sprintf("read the plan file %s: it has no plan for %s", file, h.Name), "it has plans for "+saved.Hosts())
 		}
 	}
 	f.SavedPlan, f.Command.Args, f.Command.Unattended = saved, nil, true // a saved plan counts as approved

@@ -12,6 +12,7 @@ import (
 	"golem/commands/fleet"
 	"golem/commands/secrets"
 	"golem/commands/status"
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -82,7 +83,7 @@ func checkDefaultName(scroll *scrolls.Scroll, snap *state.Snapshot) error {
 		return nil
 	}
 	if l := snap.Lineages[scroll.Name]; l != nil && l.Dir != "" && l.Dir != scroll.Dir {
-		return port.WithHint(
+		return phrases.WithHint(
 			fmt.Sprintf("the name %q was defaulted when it was first applied from %s, and this scroll lies in %s", scroll.Name, l.Dir, scroll.Dir),
 			fmt.Sprintf("write name = %q in the scroll if it is the same one, or another name if it is not", scroll.Name),
 		)

@@ -12,8 +12,8 @@ import (
 	"golem/apply"
 	"golem/commands/command"
 	"golem/commands/display"
+	"golem/internal/phrases"
 	"golem/plan"
-	"golem/reconcilers/port"
 	"golem/reconcilers/verify/checks"
 	"golem/state"
 )
@@ -154,7 +154,7 @@ func lockPendingRun(ctx context.Context, env *command.Env) (*state.Journal, erro
 	if _, err := readPendingRun(env); err != nil {
 		return nil, err
 	}
-	return nil, port.WithHint(env.Spec.Name+": another run is waiting for confirmation by now", "golem history shows what became of the first one")
+	return nil, phrases.WithHint(env.Spec.Name+": another run is waiting for confirmation by now", "golem history shows what became of the first one")
 }
 
 // shouldWaitForLock reports whether to wait for the process holding the journal's lock, such as a cron job. It returns

@@ -9,7 +9,7 @@ import (
 	"golem/commands/fleet"
 	"golem/commands/fleet/notes"
 	"golem/commands/status"
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 	"golem/scrolls"
 )
 
@@ -50,7 +50,7 @@ func noteRemoteApply(env *command.Env, f *fleet.Fleet, runErr error) {
 		call = f.DescribeApply(call)
 	}
 	if err := notes.OfUser().RecordApply(call, runErr != nil, command.Now()); err != nil {
-		env.UI.PrintError(port.WrapWithHint(fmt.Errorf("note this apply for golem rollback: %w", err),
+		env.UI.PrintError(phrases.WrapWithHint(fmt.Errorf("note this apply for golem rollback: %w", err),
 			"set XDG_STATE_HOME to a directory that you can write, or roll back with --commit"))
 	}
 }

@@ -5,7 +5,7 @@ import (
 
 	"golem/apply"
 	"golem/commands/command"
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 	"golem/reconcilers/system/facts"
 	"golem/scrolls"
 	"golem/state"
@@ -38,7 +38,7 @@ func (r *runner) checkLostEntry(scroll *scrolls.Scroll) error {
 		why = inventory.Path + " has none for this host"
 		advice = fmt.Sprintf("call the entry %q, or apply once with --on", facts.Hostname(r.env.Host))
 	}
-	return port.WithHint(fmt.Sprintf("apply %s: the last apply had the inventory's entry %q, and %s; nothing was changed",
+	return phrases.WithHint(fmt.Sprintf("apply %s: the last apply had the inventory's entry %q, and %s; nothing was changed",
 		scroll.Name, scroll.LostEntry, why), advice+"; if the host is to have no entry, pass --inventory none")
 }
 

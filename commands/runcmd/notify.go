@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"golem/commands/command"
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 )
 
 // NotifyCommand defines golem notify.
@@ -24,7 +24,7 @@ func sendTestMessage(ctx context.Context, env *command.Env) error {
 		return err
 	}
 	if settings.OnFailure == nil {
-		return port.WithHint("send a test message: "+env.SettingsPath()+" has no on_failure", "golem explain notifications has recipes for mail and chat")
+		return phrases.WithHint("send a test message: "+env.SettingsPath()+" has no on_failure", "golem explain notifications has recipes for mail and chat")
 	}
 	message := failureJSON(env, nil, errors.New("this is a test from golem notify; nothing has failed"))
 	if err := execHook(ctx, env, settings.OnFailure, message); err != nil {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"golem/apply"
+	"golem/apply/revisions"
 	"golem/commands/command"
 	"golem/commands/fleet"
 	"golem/commands/remote"
@@ -284,7 +284,7 @@ func PlanRepair(ctx context.Context, env *command.Env, name string, journal *sta
 
 // PlanFirstApply plans a scroll's newest revision together with the glyphs that wait for the first apply after the boot.
 func PlanFirstApply(ctx context.Context, env *command.Env, name string, journal *state.Reader, snap *state.Snapshot, waiting []firstboot.Waiting) (*plan.Plan, error) {
-	t, err := apply.FindTarget(journal, name, apply.Back{To: snap.Revision(name)}, false)
+	t, err := revisions.FindTarget(journal, name, revisions.Back{To: snap.Revision(name)}, false)
 	if err != nil {
 		return nil, err
 	}
@@ -299,7 +299,7 @@ func PlanFirstApply(ctx context.Context, env *command.Env, name string, journal 
 func (pl *planner) planCurrentRevision(ctx context.Context, g goal, journal *state.Reader, snap *state.Snapshot) (*plan.Plan, error) {
 	current := goal{lineage: g.lineage, policies: g.policies}
 	if newest := snap.Revision(g.lineage); newest != 0 {
-		t, err := apply.FindTarget(journal, g.lineage, apply.Back{To: newest}, false)
+		t, err := revisions.FindTarget(journal, g.lineage, revisions.Back{To: newest}, false)
 		if err != nil {
 			return nil, err
 		}

@@ -15,8 +15,8 @@ import (
 	"golem/apply"
 	"golem/commands/command"
 	"golem/commands/fleet"
+	"golem/internal/phrases"
 	"golem/plan"
-	"golem/reconcilers/port"
 	"golem/state"
 )
 
@@ -43,10 +43,10 @@ func ensureSealKey(ctx context.Context, env *command.Env) (key plan.SealKey, err
 // savePlan writes p to a file, with everything needed to apply it.
 func (pl *planner) savePlan(ctx context.Context, file string, g goal, p *plan.Plan, key plan.SealKey) error {
 	if p.Busy != nil {
-		return port.WithHint("save the plan: another golem is running; try again when it has ended", "plan again once it has")
+		return phrases.WithHint("save the plan: another golem is running; try again when it has ended", "plan again once it has")
 	}
 	if p.Terse().Recovers != nil {
-		return port.WithHint("save the plan: an earlier run must be recovered first", "run golem recover")
+		return phrases.WithHint("save the plan: an earlier run must be recovered first", "run golem recover")
 	}
 	snap, err := pl.env.SnapshotWithoutGlyphs()
 	if err != nil {
@@ -181,7 +181,7 @@ func rejectFleetPlan(env *command.Env, file string) error {
 	}
 	defer saved.Close()
 	if hosts := saved.Hosts(); hosts != "" {
-		return port.WithHint(fmt.Sprintf("read the plan file %s: it has the plans of other hosts", file),
+		return phrases.WithHint(fmt.Sprintf("read the plan file %s: it has the plans of other hosts", file),
 			fmt.Sprintf("name them as for the plan, or some of them: golem --on %s %s %s", hosts, env.Spec.Name, file))
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/commands/command"
 	"golem/commands/fleet"
 	"golem/commands/load"
@@ -77,9 +78,9 @@ type goal struct {
 	scroll     *scrolls.Scroll           // nil if none was loaded
 	policies   map[string]scrolls.Policy // used if there is no desired scroll
 	destroy    bool
-	rollbackTo *apply.Back // nil unless the run is a rollback
-	notes      []string    // messages to add to a rollback's plan
-	chosenAt   int         // the newest revision when golem chose rollbackTo; 0 if the user chose it
+	rollbackTo *revisions.Back // nil unless the run is a rollback
+	notes      []string        // messages to add to a rollback's plan
+	chosenAt   int             // the newest revision when golem chose rollbackTo; 0 if the user chose it
 
 	isTry, isLiveTry bool // golem try, and its --live
 

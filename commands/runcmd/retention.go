@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"golem/apply"
+	"golem/apply/admin"
 	"golem/commands/command"
 	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/data/history"
@@ -56,7 +57,7 @@ func PruneIfDue(journal *state.Journal, r scrolls.Retention, now time.Time) erro
 	if at, err := time.Parse(time.RFC3339, last); err == nil && now.Sub(at) < pruneInterval && !at.After(now) {
 		return nil
 	}
-	_, err = apply.Prune(journal, now.Add(-r.Keep), r.Revisions)
+	_, err = admin.Prune(journal, now.Add(-r.Keep), r.Revisions)
 	return errors.Join(err, MarkPruned(journal, now))
 }
 

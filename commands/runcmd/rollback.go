@@ -11,7 +11,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"golem/apply"
+	"golem/apply/revisions"
 	"golem/commands/command"
 	"golem/commands/fleet"
 	"golem/commands/fleet/notes"
@@ -71,9 +71,9 @@ func (opts *rollbackOptions) checkFlags(env *command.Env) error {
 }
 
 // selection returns the flags that choose the release. It resolves --commit in the clone of PATH, or else of dir.
-func (opts *rollbackOptions) selection(ctx context.Context, env *command.Env, dir string) (apply.Selection, error) {
+func (opts *rollbackOptions) selection(ctx context.Context, env *command.Env, dir string) (revisions.Selection, error) {
 	commit, err := fleet.ResolveCommit(ctx, opts.commit.Value, fleet.ScrollDir(cmp.Or(env.Args.First(), dir)), ".")
-	return apply.Selection{Commit: commit, Choice: opts.choice()}, err
+	return revisions.Selection{Commit: commit, Choice: opts.choice()}, err
 }
 
 func (opts *rollbackOptions) run(ctx context.Context, env *command.Env) error {
@@ -181,7 +181,7 @@ func (opts *rollbackOptions) findGoal(ctx context.Context, env *command.Env, loa
 	if opts.upgrade.enabled && !opts.restoresData() {
 		return opts.upgradeGoalAsRoot(env)
 	}
-	g := goal{command: "rollback", lineage: env.Global.Name, rollbackTo: &apply.Back{WithData: opts.restoresData(), Choice: opts.choice()}}
+	g := goal{command: "rollback", lineage: env.Global.Name, rollbackTo: &revisions.Back{WithData: opts.restoresData(), Choice: opts.choice()}}
 	flag, given, revision := "--to", opts.to, &g.rollbackTo.To
 	if opts.dataFrom.IsSet {
 		flag, given, revision = "--data-from", opts.dataFrom, &g.rollbackTo.DataFrom
@@ -230,7 +230,7 @@ func (opts *rollbackOptions) findGoal(ctx context.Context, env *command.Env, loa
 	if err != nil {
 		return g, err
 	}
-	g.lineage, err = apply.OnlyLineage(snap)
+	g.lineage, err = revisions.OnlyLineage(snap)
 	if err != nil && len(snap.Lineages) > 1 {
 		if here, lerr := loader.LoadForName(ctx); lerr == nil && snap.Lineages[here.Name] != nil {
 			g.lineage, err = here.Name, nil

@@ -7,8 +7,10 @@ import (
 	"strings"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/commands/command"
 	"golem/commands/fleet/notes"
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/facts"
@@ -19,14 +21,14 @@ import (
 // This file chooses the release that a rollback without --to undoes on this host. For --on, see fleet/rollback.go.
 
 // chooseRelease sets g's revision. If the rollback must change nothing, it returns the explanation instead.
-func (r *runner) chooseRelease(g *goal, selection apply.Selection) (whyNot string, err error) {
-	past, err := command.QueryJournal(r.env, func(journal *state.Reader) (*apply.PastRuns, error) {
+func (r *runner) chooseRelease(g *goal, selection revisions.Selection) (whyNot string, err error) {
+	past, err := command.QueryJournal(r.env, func(journal *state.Reader) (*revisions.PastRuns, error) {
 		return selection.ReadPastRuns(journal, g.lineage)
 	})
 	if err != nil {
 		return "", err
 	}
-	hosts := []*apply.PastRuns{past}
+	hosts := []*revisions.PastRuns{past}
 	choice, err := selection.Choose(hosts, nil)
 	if err != nil {
 		return "", err
@@ -35,7 +37,7 @@ func (r *runner) chooseRelease(g *goal, selection apply.Selection) (whyNot strin
 	switch {
 	case release == nil && selection.Commit != "":
 		return selection.NothingToUndo(hosts, hasApplyFailed)
-	case release == nil: // apply.FindTarget or the plan says why
+	case release == nil: // revisions.FindTarget or the plan says why
 		return "", nil
 	case selection.Commit != "":
 	case hasApplyFailed && !r.canOffer():
@@ -53,7 +55,7 @@ func (r *runner) chooseRelease(g *goal, selection apply.Selection) (whyNot strin
 		return "", nil
 	}
 	if release.Before == 0 && !release.IsInterrupted { // otherwise apply.Run says so, after the recovery
-		return "", apply.NoEarlierRevisionError(g.lineage)
+		return "", revisions.NoEarlierRevisionError(g.lineage)
 	}
 	g.rollbackTo.To, g.chosenAt = release.Before, past.NewestRevision(g.lineage)
 	return "", nil
@@ -62,7 +64,7 @@ func (r *runner) chooseRelease(g *goal, selection apply.Selection) (whyNot strin
 // withWayBack returns a note, followed by the command that restores the data if a failed migration has left it changed.
 func (r *runner) withWayBack(scroll, note string) ([]string, error) {
 	return command.QueryJournal(r.env, func(journal *state.Reader) ([]string, error) {
-		keys, wayBack, err := apply.FindWayBack(r.env.Host, journal, scroll)
+		keys, wayBack, err := revisions.FindWayBack(r.env.Host, journal, scroll)
 		if wayBack == "" {
 			return []string{note}, err
 		}
@@ -100,7 +102,7 @@ func (r *runner) excludeUndoneKeys(g *goal) error {
 		return nil
 	}
 	return r.env.WithReader(func(journal *state.Reader) error {
-		keys, err := apply.KeysRolledBackBeyond(journal, g.lineage, g.rollbackTo.To)
+		keys, err := revisions.KeysRolledBackBeyond(journal, g.lineage, g.rollbackTo.To)
 		if len(keys) > 0 {
 			r.opts.excludes = append(r.opts.excludes, keys...)
 			g.notes = append(g.notes, "This leaves out "+port.SomeNames(keys)+", which an earlier rollback restored to an older revision.")
@@ -112,7 +114,7 @@ func (r *runner) excludeUndoneKeys(g *goal) error {
 // describeRollback lists in p.Notes the undone revisions that have a git commit or were applied by another user. It
 // fails if one of them came after golem chose the release, as while it waited for the lock.
 func describeRollback(env *command.Env, journal historyReader, g goal, p *plan.Plan) error {
-	undone, err := apply.UndoneRevisions(journal, p.Name, p.Back)
+	undone, err := revisions.UndoneRevisions(journal, p.Name, p.Back)
 	if err != nil {
 		return err
 	}
@@ -124,7 +126,7 @@ func describeRollback(env *command.Env, journal historyReader, g goal, p *plan.P
 	var texts []string
 	for _, rev := range undone {
 		if g.chosenAt > 0 && rev.Number > g.chosenAt {
-			return port.WithHint(fmt.Sprintf("roll back %s: a newer release has arrived meanwhile", p.Name), "look at golem history, and roll back again")
+			return phrases.WithHint(fmt.Sprintf("roll back %s: a newer release has arrived meanwhile", p.Name), "look at golem history, and roll back again")
 		}
 		switch user := env.UserOf(rev.Run); {
 		case rev.Run.Checkout.Commit == "" && user == env.UserOf(env.NewRun("", nil)):

@@ -11,9 +11,9 @@ import (
 	"golem/commands/load"
 	"golem/commands/secrets"
 	"golem/internal/pattern"
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/data/pending"
-	"golem/reconcilers/port"
 	"golem/state"
 )
 
@@ -49,7 +49,7 @@ func (a *approval) checkKeyNotLost(journal *state.Journal, p *plan.Plan) error {
 	if a.env.Job != nil {
 		fetch = "ssh HOST sudo " + fetch
 	}
-	return port.WithHint(
+	return phrases.WithHint(
 		fmt.Sprintf("apply %s: golem was on this host, but its journal is gone, so every generated secret would be replaced; nothing was changed", a.goal.lineage),
 		"bring the old key back with one of these; the last needs the module restic:\n"+
 			"golem state restore FILE\ngolem state key import FILE\n"+fetch+" | golem state key import -\n"+

@@ -11,7 +11,7 @@ import (
 	"golem/commands/fleet"
 	"golem/commands/fleet/rollout"
 	"golem/commands/load"
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 )
 
 // This file takes a command without --on through this host's several scrolls (ADR 0236). A rollout.Sequence decides, and each
@@ -135,7 +135,7 @@ func (run *severalRun) do(ctx context.Context, s *step, work func(context.Contex
 	default:
 		redactor := run.env.UI.Redactor()
 		s.code = command.ExitCodeOf(err)
-		s.failures = append(s.failures, apply.HostFailure{Cause: redactor.RedactMessage(err.Error()), Hint: redactor.RedactMessage(port.HintOf(err))})
+		s.failures = append(s.failures, apply.HostFailure{Cause: redactor.RedactMessage(err.Error()), Hint: redactor.RedactMessage(phrases.HintOf(err))})
 		run.env.UI.PrintError(err)
 	}
 	return err

@@ -8,13 +8,14 @@ import (
 	"slices"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/commands/command"
 	"golem/commands/fleet"
 	"golem/commands/fleet/notes"
 	"golem/commands/fleet/rollout"
 	"golem/commands/ui"
+	"golem/internal/phrases"
 	"golem/plan"
-	"golem/reconcilers/port"
 	"golem/state"
 )
 
@@ -112,7 +113,7 @@ func (run *severalRun) confirmNotes(opts *runOptions) (sentences []string) {
 	}
 	sentences = append(sentences, "You must run golem confirm within "+plan.Lasting(opts.confirmWithin.Value)+" after "+changing[0]+" is done, or golem rolls it back.")
 	if len(changing) > 1 {
-		sentences = append(sentences, "Until then, golem changes no other scroll. Run this command again for "+port.AndList(changing[1:])+".")
+		sentences = append(sentences, "Until then, golem changes no other scroll. Run this command again for "+phrases.AndList(changing[1:])+".")
 	}
 	return sentences
 }
@@ -128,7 +129,7 @@ func (run *severalRun) warnOfSkipped() (isWhole bool) {
 	if len(skipped) == 0 {
 		return true
 	}
-	text := "skipped " + port.AndList(skipped)
+	text := "skipped " + phrases.AndList(skipped)
 	switch first := run.steps[slices.IndexFunc(run.steps, func(s *step) bool { return s.state != rollout.Settled })]; {
 	case first.state == rollout.Stopped:
 		text += ", because " + first.name() + " is not done"
@@ -206,7 +207,7 @@ func (run *severalRun) finishStep(r *runner, err error) error {
 		err = fleet.DeclinedError(s.name())
 	}
 	if waiting, ok := errors.AsType[*apply.PendingError](err); ok && hasBegun {
-		err = port.WithHint(s.name()+" is not changed, because the run of "+waiting.Pending.Lineage+" waits for its confirmation",
+		err = phrases.WithHint(s.name()+" is not changed, because the run of "+waiting.Pending.Lineage+" waits for its confirmation",
 			"run golem confirm, and then this command again")
 	}
 	if r.report == nil || r.report.Plan == nil {
@@ -276,7 +277,7 @@ func (opts *rollbackOptions) chooseSteps(ctx context.Context, run *severalRun, r
 	if err != nil {
 		return nil, err
 	}
-	past, err := command.QueryJournal(run.env, func(journal *state.Reader) (*apply.PastRuns, error) { return selection.ReadPastRuns(journal, "") })
+	past, err := command.QueryJournal(run.env, func(journal *state.Reader) (*revisions.PastRuns, error) { return selection.ReadPastRuns(journal, "") })
 	if err != nil {
 		return nil, err
 	}
@@ -289,7 +290,7 @@ func (opts *rollbackOptions) chooseSteps(ctx context.Context, run *severalRun, r
 	if err != nil {
 		return nil, err
 	}
-	hasEarlier := slices.ContainsFunc(choice.Release, func(p *apply.PastRun) bool { return p != nil && p.Before > 0 })
+	hasEarlier := slices.ContainsFunc(choice.Release, func(p *revisions.PastRun) bool { return p != nil && p.Before > 0 })
 	chosen, isSpared := choice.Release, selection.Commit == "" && !r.canOffer() && r.hasApplyFailed("")
 	if choice.Failed != nil && !(hasEarlier && r.canOffer()) {
 		chosen, hasEarlier = choice.Failed, false

@@ -14,6 +14,7 @@ import (
 	"golem/commands/command"
 	"golem/commands/fleet"
 	"golem/commands/status"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/verify/checks"
@@ -192,7 +193,7 @@ func (r *runner) identifyScroll(stamp *status.Stamp, runErr error) (name string,
 
 // describeFailure returns the cause of a failed run and a hint, each as one line.
 func (r *runner) describeFailure(runErr error) (cause, hint string) {
-	cause, hint = runErr.Error(), port.HintOf(runErr)
+	cause, hint = runErr.Error(), phrases.HintOf(runErr)
 	if errors.As(runErr, new(command.ExitCode)) && r.report != nil {
 		cause = "it is not done"
 		if all := r.report.HostRun().Failures; len(all) > 0 {

@@ -17,9 +17,9 @@ import (
 	"golem/commands/remote"
 	"golem/commands/scrollcmd"
 	"golem/commands/ui"
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 	"golem/reconcilers/undo/capture"
 )
 
@@ -112,7 +112,7 @@ func (opts *tryOptions) writeScroll(env *command.Env, text string) error {
 func (opts *tryOptions) checkCanTry(env *command.Env, argv []string) error {
 	// Only the first command of a pipeline runs on the host's copy: `golem try -- curl … | sh` would install for real.
 	if !opts.autoApprove && !isatty.IsTerminal(env.UI.Stdout.Fd()) {
-		return port.WithHint(
+		return phrases.WithHint(
 			"try: its output goes to another program or a file, and only the command itself runs on a copy of this host",
 			"put the whole line inside: golem try -- sh -c "+fleet.ShellQuote(host.CommandText(argv)+" | …")+"; or add --auto-approve",
 		)
@@ -125,7 +125,7 @@ func (opts *tryOptions) checkCanTry(env *command.Env, argv []string) error {
 		if u, err := user.Current(); err == nil {
 			you = u.Username
 		}
-		return port.WithHint("try: only root can run a command on a copy of this host",
+		return phrases.WithHint("try: only root can run a command on a copy of this host",
 			"run golem with sudo; to run the command as yourself: sudo golem try --user "+you+" -- "+host.CommandText(argv))
 	}
 	if !opts.live {
@@ -136,7 +136,7 @@ func (opts *tryOptions) checkCanTry(env *command.Env, argv []string) error {
 		if !host.MayMount() {
 			hint = "in a container, golem try needs CAP_SYS_ADMIN, also without --live: docker run --cap-add SYS_ADMIN --cap-add SYS_PTRACE"
 		}
-		return port.WrapWithHint(fmt.Errorf("try: golem cannot watch a command here: %w; nothing was run", err), hint)
+		return phrases.WrapWithHint(fmt.Errorf("try: golem cannot watch a command here: %w; nothing was run", err), hint)
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 
 	"golem/commands/command"
 	"golem/commands/load"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -42,7 +43,7 @@ func chooseTryName(env *command.Env, argv []string) (name string, revision int, 
 		case hasOnlyCommand && snap.Lineages[name].Source == "":
 			return name, snap.Revision(name) + 1, nil // only golem try has used this name, never a scroll file
 		}
-		return "", 0, port.WithHint(fmt.Sprintf("try: a scroll manages %q on this host already", name), "take another --name")
+		return "", 0, phrases.WithHint(fmt.Sprintf("try: a scroll manages %q on this host already", name), "take another --name")
 	}
 	program := strings.Map(func(r rune) rune {
 		if r <= unicode.MaxASCII && (unicode.In(r, unicode.Letter, unicode.Digit) || r == '_') {
@@ -70,14 +71,14 @@ func resolveProgram(argv []string) ([]string, error) {
 	case slices.ContainsFunc(argv, func(word string) bool { return !scrolls.Spellable(word) }):
 		return nil, errors.New("try: a word of the command is no UTF-8, and no scroll could hold it")
 	case assigns && port.EnvName().MatchString(name) && len(argv) > 1:
-		return nil, port.WithHint(fmt.Sprintf("try: %s sets a variable, and only a shell reads that", host.Quoted(program)),
+		return nil, phrases.WithHint(fmt.Sprintf("try: %s sets a variable, and only a shell reads that", host.Quoted(program)),
 			"put env before it: golem try -- env "+host.CommandText(argv))
 	case (statErr != nil && strings.ContainsAny(program, " \t\n|;&<>=")) || program == "":
-		return nil, port.WithHint(fmt.Sprintf("try: %q is a line for a shell, not a program", program),
+		return nil, phrases.WithHint(fmt.Sprintf("try: %q is a line for a shell, not a program", program),
 			"golem try -- sh -c '"+strings.ReplaceAll(strings.Join(argv, " "), "'", `'\''`)+"'")
 	case !strings.Contains(program, "/") && port.ProgramName().MatchString(program):
 		if _, err := exec.LookPath(program); err != nil && statErr == nil {
-			return nil, port.WithHint(fmt.Sprintf("try: no program is called %s", program), "for the file in this directory, write ./"+program)
+			return nil, phrases.WithHint(fmt.Sprintf("try: no program is called %s", program), "for the file in this directory, write ./"+program)
 		}
 		return argv, nil
 	}
@@ -86,7 +87,7 @@ func resolveProgram(argv []string) ([]string, error) {
 		return nil, fmt.Errorf("try: find the current directory: %w", err)
 	}
 	if st, err := os.Stat(abs); err == nil && st.Mode().IsRegular() && st.Mode()&0o111 == 0 {
-		return nil, port.WithHint(fmt.Sprintf("try: %s is not executable", host.Quoted(program)), "if it is a script: golem try -- sh "+host.CommandText(argv))
+		return nil, phrases.WithHint(fmt.Sprintf("try: %s is not executable", host.Quoted(program)), "if it is a script: golem try -- sh "+host.CommandText(argv))
 	}
 	return append([]string{abs}, argv[1:]...), nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"golem/apply"
 	"golem/commands/command"
+	"golem/internal/phrases"
 	"golem/reconcilers/port"
 	"golem/reconcilers/upgrade"
 	"golem/scrolls"
@@ -79,7 +80,7 @@ func (opts *plannerOptions) prepareUpgrade(env *command.Env) error {
 
 func (opts *runOptions) upgradeGoalAsRoot(env *command.Env) (goal, error) {
 	if os.Geteuid() != 0 {
-		return goal{}, port.WithHint("upgrade: only root can change packages", "run golem with sudo")
+		return goal{}, phrases.WithHint("upgrade: only root can change packages", "run golem with sudo")
 	}
 	return opts.upgradeGoal(env, opts.reboot.enabled)
 }
@@ -144,12 +145,12 @@ func upgradeToRollBack(env *command.Env) (int64, error) {
 	case snap.Revision(port.UpgradeLineage) == 0:
 		return 0, errors.New("roll back the upgrade: golem has not upgraded this host")
 	}
-	return 0, port.WithHint("roll back the upgrade: no upgrade is left whose originals golem has",
+	return 0, phrases.WithHint("roll back the upgrade: no upgrade is left whose originals golem has",
 		"golem history lists the upgrades; retention { upgrades = N } in "+env.SettingsPath()+" keeps more of them")
 }
 
 // errUpgradeLineage rejects the use of port.UpgradeLineage, under which upgrades are journaled, as a scroll's name.
-var errUpgradeLineage = port.WithHint(port.UpgradeLineage+" is no scroll, but the host's upgrades", "golem rollback --upgrade rolls the newest one back")
+var errUpgradeLineage = phrases.WithHint(port.UpgradeLineage+" is no scroll, but the host's upgrades", "golem rollback --upgrade rolls the newest one back")
 
 // finishIncompleteUpgrade ends an upgrade that succeeded but had to skip some apt sources or packages. It runs the
 // on_failure hook before any reboot. Under --on the host counts as done, and the controller exits 3.

@@ -14,9 +14,9 @@ import (
 	"golem/commands/command"
 	"golem/commands/modules"
 	"golem/commands/ui"
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 )
 
 type addOptions struct{ update bool }
@@ -59,12 +59,12 @@ func (opts *addOptions) run(env *command.Env, release string) error {
 		if module := modules.ForKeyword(name); module != "" {
 			hint = fmt.Sprintf("the module %s does that: golem add %[1]s", module)
 		}
-		return port.WithHint(fmt.Sprintf("add: there is no module %q", name), hint)
+		return phrases.WithHint(fmt.Sprintf("add: there is no module %q", name), hint)
 	case strings.HasSuffix(dir, ".hcl"):
-		return port.WithHint("add: it takes the scroll's directory, not a file", plan.Printable(
+		return phrases.WithHint("add: it takes the scroll's directory, not a file", plan.Printable(
 			fmt.Sprintf("golem add %s %s >> %s", name, filepath.Dir(dir), dir)))
 	case slices.Contains(names, dir):
-		return port.WithHint("add: it takes one module at a time", "if "+dir+" is the scroll's directory, write ./"+dir)
+		return phrases.WithHint("add: it takes one module at a time", "if "+dir+" is the scroll's directory, write ./"+dir)
 	}
 	m := all[at]
 	if err := copyModule(env, all, m, dir, release); err != nil {
@@ -130,14 +130,14 @@ func copyModule(env *command.Env, all []modules.Module, m modules.Module, scroll
 		if faults := found.SecurityFaults(); len(faults) > 0 {
 			env.UI.Warn("", securityNote(dir, faults))
 		}
-		return port.WithHint(fmt.Sprintf("add %s: %s is an old copy, and differs from golem's module; nothing was written", m.Name, dir),
+		return phrases.WithHint(fmt.Sprintf("add %s: %s is an old copy, and differs from golem's module; nothing was written", m.Name, dir),
 			host.CommandText([]string{"golem", "add", "--update", m.Name, scrollDir})+" updates it, and keeps your edits")
 	case found != nil && found.Age == modules.Newer:
-		return port.WithHint(fmt.Sprintf("add %s: %s is from a newer golem (%s); nothing was written", m.Name, dir, found.GolemVersion), "upgrade golem")
+		return phrases.WithHint(fmt.Sprintf("add %s: %s is from a newer golem (%s); nothing was written", m.Name, dir, found.GolemVersion), "upgrade golem")
 	}
 	files, err := m.MissingFiles(dir)
 	if errors.As(err, new(*modules.DiffersError)) {
-		return port.WrapWithHint(fmt.Errorf("add %s: %w; nothing was written", m.Name, err),
+		return phrases.WrapWithHint(fmt.Errorf("add %s: %w; nothing was written", m.Name, err),
 			"keep your copy, or add the module to another directory and compare the two with diff -r")
 	} else if err != nil {
 		return fmt.Errorf("add %s: %w", m.Name, err)

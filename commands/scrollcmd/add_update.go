@@ -10,8 +10,8 @@ import (
 
 	"golem/commands/command"
 	"golem/commands/modules"
+	"golem/internal/phrases"
 	"golem/plan"
-	"golem/reconcilers/port"
 )
 
 // An updateResult is the outcome of golem add --update for one copy of a module.
@@ -45,7 +45,7 @@ func updateCopies(env *command.Env, all []modules.Module, name, dir, release str
 		}
 	}
 	if len(results) == 0 {
-		return port.WithHint(fmt.Sprintf("update modules: there is no copy of a module of golem's in %s", filepath.Join(dir, name)),
+		return phrases.WithHint(fmt.Sprintf("update modules: there is no copy of a module of golem's in %s", filepath.Join(dir, name)),
 			"run golem add --update in the scroll's directory, or golem add --update NAME DIR")
 	}
 	err := env.UI.PrintResult("modules", results, func(out *plan.Printer) error { return out.Printf("%s", formatUpdates(out, results)) })

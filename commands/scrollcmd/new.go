@@ -16,6 +16,7 @@ import (
 	"golem/commands/command"
 	"golem/commands/load"
 	"golem/commands/remote"
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/facts"
@@ -79,7 +80,7 @@ func targetDirAndName(env *command.Env) (dir, name string, err error) {
 		return "", "", err
 	}
 	if i := slices.IndexFunc(files, func(file string) bool { return !strings.HasSuffix(file, ".auto.vars.hcl") }); i >= 0 {
-		return "", "", port.WithHint(
+		return "", "", phrases.WithHint(
 			fmt.Sprintf("new: there is a scroll already: %s", plan.Printable(files[i])),
 			PlanCommandLine(env, dir)+" shows what it would change",
 		)
@@ -130,14 +131,14 @@ func chooseName(env *command.Env, name string) (string, error) {
 	name = cmp.Or(name, facts.Hostname(env.Host))
 	const choose = "--name NAME gives the new scroll another name"
 	if err := scrolls.CheckName(name); err != nil {
-		return "", port.WrapWithHint(fmt.Errorf("new: %w", err), choose)
+		return "", phrases.WrapWithHint(fmt.Errorf("new: %w", err), choose)
 	}
 	snap, err := env.Snapshot()
 	if err != nil {
 		return "", err
 	}
 	if slices.ContainsFunc(snap.Applied, func(a state.Applied) bool { return a.Lineage == name }) {
-		return "", port.WithHint(fmt.Sprintf("new: golem manages a scroll named %q on this host already", name), choose)
+		return "", phrases.WithHint(fmt.Sprintf("new: golem manages a scroll named %q on this host already", name), choose)
 	}
 	return name, nil
 }

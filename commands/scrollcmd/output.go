@@ -21,9 +21,9 @@ import (
 	"golem/commands/fleet"
 	"golem/commands/load"
 	"golem/commands/remote"
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 	"golem/scrolls"
 )
 
@@ -104,7 +104,7 @@ func readOutputs(env *command.Env, paths []string, o scrolls.Options, read load.
 	for _, path := range paths {
 		console, err := scrolls.OpenConsole(path, o)
 		if errors.Is(err, scrolls.ErrNoScroll) {
-			return nil, port.WrapWithHint(err, "name the scroll with --scroll PATH")
+			return nil, phrases.WrapWithHint(err, "name the scroll with --scroll PATH")
 		}
 		if err != nil {
 			return nil, err
@@ -112,7 +112,7 @@ func readOutputs(env *command.Env, paths []string, o scrolls.Options, read load.
 		for _, one := range console.Outputs() {
 			isWanted := !env.Args.Present() || one.Name == env.Args.First()
 			if other := declaredIn[one.Name]; other != "" && isWanted {
-				return nil, port.WithHint(fmt.Sprintf("read output %q: both %s and %s declare it", one.Name, other, path), "rename one, or select a scroll with --name")
+				return nil, phrases.WithHint(fmt.Sprintf("read output %q: both %s and %s declare it", one.Name, other, path), "rename one, or select a scroll with --name")
 			}
 			all, declaredIn[one.Name] = append(all, one), path
 		}
@@ -127,8 +127,8 @@ func readOutputs(env *command.Env, paths []string, o scrolls.Options, read load.
 		}
 		known = append(known, one.Name)
 	}
-	return nil, port.WithHint(fmt.Sprintf("find output %q: the scroll does not declare it", env.Args.First()),
-		"it declares "+cmp.Or(port.AndList(known), "no output")+"; --scroll PATH names another scroll")
+	return nil, phrases.WithHint(fmt.Sprintf("find output %q: the scroll does not declare it", env.Args.First()),
+		"it declares "+cmp.Or(phrases.AndList(known), "no output")+"; --scroll PATH names another scroll")
 }
 
 type outputJSON struct {
@@ -146,7 +146,7 @@ func (opts *outputOptions) writeOutputs(env *command.Env, w io.Writer, all []scr
 	for _, o := range all {
 		switch {
 		case o.Unknown != "":
-			failures = append(failures, port.WithHint(fmt.Sprintf("read output %q: %s", o.Name, o.Unknown), "apply the scroll first, as the same user"))
+			failures = append(failures, phrases.WithHint(fmt.Sprintf("read output %q: %s", o.Name, o.Unknown), "apply the scroll first, as the same user"))
 			continue
 		case env.Args.Present() && !opts.save:
 			return opts.writeValue(env, w, o)
@@ -174,7 +174,7 @@ func (opts *outputOptions) writeValue(env *command.Env, w io.Writer, o scrolls.O
 	if opts.raw {
 		switch value := o.Value.(type) {
 		case nil, []any, map[string]any:
-			return port.WithHint(fmt.Sprintf("print output %q: --raw takes only a text, a number or a bool", o.Name), "use --json")
+			return phrases.WithHint(fmt.Sprintf("print output %q: --raw takes only a text, a number or a bool", o.Name), "use --json")
 		case string:
 			text = value
 		}
@@ -197,7 +197,7 @@ func (opts *outputOptions) runRemote(ctx context.Context, env *command.Env) erro
 	}
 	for _, h := range f.Hosts {
 		if opts.save && h.InventoryEntry == nil {
-			return port.WithHint("save the outputs of "+h.Name+": no inventory has this host", "add it to "+scrolls.InventoryFile)
+			return phrases.WithHint("save the outputs of "+h.Name+": no inventory has this host", "add it to "+scrolls.InventoryFile)
 		}
 	}
 	var mu sync.Mutex

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"golem/commands/command"
+	"golem/internal/phrases"
 	"golem/plan"
-	"golem/reconcilers/port"
 	"golem/reconcilers/system/facts"
 	"golem/scrolls"
 	"golem/state"
@@ -46,7 +46,7 @@ func (k *Key) Derive(ctx context.Context, env *command.Env, g *scrolls.Glyph) (m
 // the key file.
 func readOrCreateKey(ctx context.Context, env *command.Env) (key state.SecretKey, isPlaceholder bool, err error) {
 	if !env.Host.Booted {
-		return nil, false, port.WithHint(`read data "secret": under --root, every copy of the tree would have the same secrets`,
+		return nil, false, phrases.WithHint(`read data "secret": under --root, every copy of the tree would have the same secrets`,
 			"apply the part with the secret on the running host, or pass the value as a sensitive variable")
 	}
 	key, err = command.QueryJournal(env, (*state.Reader).SecretKey)
@@ -185,11 +185,11 @@ func findVersions(all []appliedSecret, name string) ([]appliedSecret, error) {
 	}
 	switch {
 	case len(ids) > 1:
-		return nil, port.WithHint(fmt.Sprintf("find secret %q: several have that label", name), "name one by its id: "+strings.Join(ids, ", "))
+		return nil, phrases.WithHint(fmt.Sprintf("find secret %q: several have that label", name), "name one by its id: "+strings.Join(ids, ", "))
 	case len(all) == 0:
-		return nil, port.WithHint(fmt.Sprintf("find secret %q: this host has none yet", name), `apply a scroll with a data "secret" block first`)
+		return nil, phrases.WithHint(fmt.Sprintf("find secret %q: this host has none yet", name), `apply a scroll with a data "secret" block first`)
 	case len(ids) == 0:
-		return nil, port.WithHint(fmt.Sprintf("find secret %q: no applied scroll has declared it", name), "golem secret lists the ids")
+		return nil, phrases.WithHint(fmt.Sprintf("find secret %q: no applied scroll has declared it", name), "golem secret lists the ids")
 	}
 	return slices.DeleteFunc(all, func(k appliedSecret) bool { return k.ID != ids[0] }), nil
 }

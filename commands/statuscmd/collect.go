@@ -12,10 +12,12 @@ import (
 	"strings"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/commands/checkcmd"
 	"golem/commands/command"
 	"golem/commands/runcmd"
 	"golem/commands/status"
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/backup"
 	"golem/reconcilers/backup/interlock"
@@ -105,7 +107,7 @@ func (c *collector) addOpenQuestions() {
 // addUnknown adds the problem "<subject> are not known" if err is not nil.
 func (c *collector) addUnknown(subject string, err error) {
 	if err != nil {
-		c.AddProblem(status.Note, "", subject+" are not known: "+c.env.UI.OneLine(err.Error()), c.env.UI.OneLine(port.HintOf(err)))
+		c.AddProblem(status.Note, "", subject+" are not known: "+c.env.UI.OneLine(err.Error()), c.env.UI.OneLine(phrases.HintOf(err)))
 	}
 }
 
@@ -196,7 +198,7 @@ func (c *collector) addWaysBack() error {
 		if len(s.FailingChecks)+len(s.FailedUnits) == 0 {
 			continue
 		}
-		keys, wayBack, err := apply.FindWayBack(c.env.Host, c.journal, s.Name)
+		keys, wayBack, err := revisions.FindWayBack(c.env.Host, c.journal, s.Name)
 		if err != nil {
 			return err
 		}

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 
 	"golem/commands/status"
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 )
 
 // largeJournal is the size in bytes above which golem status names the journal.
@@ -17,7 +17,7 @@ func (c *collector) addLargeJournal() error {
 	database, err1 := treeSize(c.env.JournalPath)
 	blobs, err2 := treeSize(c.env.JournalPath + ".blobs")
 	if size := database + blobs; size > largeJournal {
-		text := "the journal takes " + port.BytesText(size) + "; it keeps old archives and files for rollbacks"
+		text := "the journal takes " + phrases.BytesText(size) + "; it keeps old archives and files for rollbacks"
 		c.AddProblem(status.Note, "", text, "golem state prune --keep 7d")
 	}
 	return errors.Join(err1, err2)

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"golem/internal/pattern"
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 	"golem/scrolls"
 )
 
@@ -83,7 +83,7 @@ func (s *missingSecrets) skipped(hasNetwork bool) (all []skipped) {
 func (s *missingSecrets) advice() string {
 	switch {
 	case len(s.variables) > 0:
-		return fmt.Sprintf("The test has only a placeholder for %s. If that is the cause, %s.", port.AndList(s.variables), testValuesAdvice)
+		return fmt.Sprintf("The test has only a placeholder for %s. If that is the cause, %s.", phrases.AndList(s.variables), testValuesAdvice)
 	case s.encrypted != nil:
 		return "The test has not decrypted the scroll's variables. If that is the cause, " + testValuesAdvice + "."
 	}

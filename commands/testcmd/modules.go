@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 
 	"golem/internal/pattern"
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 	"golem/scrolls"
 )
 
@@ -34,7 +34,7 @@ func checkModules(scroll *scrolls.Scroll, hasNetwork bool) (all []skipped, err e
 			if source != nil && readsHostTest().Match(source.Bytes) {
 				all = append(all, skipped{Name: "module " + module.name, Reason: module.inTest})
 			} else if hasNetwork {
-				return nil, port.WithHint(
+				return nil, phrases.WithHint(
 					fmt.Sprintf("test with --network: %s is an older copy of the module %s, which would %s", dir, module.name, module.onServer),
 					"run golem add --update, or leave out --network; the commit of --from must have the update, too",
 				)

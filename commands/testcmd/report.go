@@ -11,8 +11,8 @@ import (
 
 	"golem/commands/command"
 	"golem/commands/ui"
+	"golem/internal/phrases"
 	"golem/plan"
-	"golem/reconcilers/port"
 )
 
 // A report is the result of one test. Without --json, it prints each part at once.
@@ -59,7 +59,7 @@ func newReport(u *ui.UI, versions []*version) *report {
 }
 
 func (r *report) title() string {
-	return plan.Printable(strings.TrimSuffix(cmp.Or(port.AndList(r.Scrolls), r.Name)+" as "+r.Host, " as "))
+	return plan.Printable(strings.TrimSuffix(cmp.Or(phrases.AndList(r.Scrolls), r.Name)+" as "+r.Host, " as "))
 }
 
 func (r *report) begin() error {
@@ -74,7 +74,7 @@ func (r *report) begin() error {
 func (r *report) add(name string, o outcome, took time.Duration, advice string) error {
 	s := stepReport{Name: name, Passed: o.Succeeded, Summary: o.summary, Elapsed: took.Round(time.Millisecond).Seconds()}
 	if o.Err != nil {
-		s.Error, s.Hint = r.ui.Redactor().RedactMessage(o.Err.Error()), r.ui.Redactor().RedactMessage(port.HintOf(o.Err))
+		s.Error, s.Hint = r.ui.Redactor().RedactMessage(o.Err.Error()), r.ui.Redactor().RedactMessage(phrases.HintOf(o.Err))
 	}
 	if !s.Passed {
 		s.Result, s.Advice, s.NeedsNetwork = o.JSON, advice, advice == networkAdvice
@@ -106,7 +106,7 @@ func (r *report) add(name string, o outcome, took time.Duration, advice string) 
 // abandon records and prints why the scroll cannot be tested.
 func (r *report) abandon(err error) {
 	r.Passed, r.Error = false, r.ui.Redactor().RedactMessage(err.Error())
-	r.Hint = r.ui.Redactor().RedactMessage(port.HintOf(err))
+	r.Hint = r.ui.Redactor().RedactMessage(phrases.HintOf(err))
 	if !r.ui.JSON {
 		r.ui.PrintError(err)
 	}

@@ -14,7 +14,7 @@ import (
 	"golem/commands/fleet"
 	"golem/commands/remote"
 	"golem/commands/testcmd/sandbox"
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 	"golem/scrolls"
 )
 
@@ -121,7 +121,7 @@ func (t *test) readCommit(ctx context.Context) error {
 		}
 	}
 	if len(t.earlier) == 0 {
-		return port.WithHint(fmt.Sprintf("read the commit %.8s: it has no %s", t.commit.ID, t.current[0].path), "leave out --from to test a new scroll")
+		return phrases.WithHint(fmt.Sprintf("read the commit %.8s: it has no %s", t.commit.ID, t.current[0].path), "leave out --from to test a new scroll")
 	}
 	return nil
 }
@@ -199,7 +199,7 @@ func (t *test) boot(ctx context.Context) (outcome, error) {
 		own = append(own, ip.String())
 	}
 	if len(own) > 0 {
-		summary += ", as " + port.AndList(own)
+		summary += ", as " + phrases.AndList(own)
 	}
 	return passed(summary), t.container.Boot(ctx, id)
 }
@@ -238,7 +238,7 @@ func (t *test) listPackages(ctx context.Context) (requests []sandbox.Request, er
 			continue
 		}
 		if v.part.isEmpty {
-			return nil, port.WithHint(fmt.Sprintf("read the commit %.8s: --target and --exclude select nothing in it", t.commit.ID), "leave out --from to test a new part")
+			return nil, phrases.WithHint(fmt.Sprintf("read the commit %.8s: --target and --exclude select nothing in it", t.commit.ID), "leave out --from to test a new part")
 		}
 		if err := t.container.MakeDirs(ctx, v.mountPoints); err != nil { // a plain directory stands in for each skipped mount
 			return nil, err

@@ -24,9 +24,9 @@ import (
 	"golem/commands/fleet"
 	"golem/commands/load"
 	"golem/commands/testcmd/sandbox"
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 	"golem/scrolls"
 )
 
@@ -208,7 +208,7 @@ func (opts *options) selectHosts(ctx context.Context, loader *load.Loader) ([]*s
 
 func findMember(inventory *scrolls.Inventory, name string) (*scrolls.Member, error) {
 	if inventory == nil {
-		return nil, port.WithHint(fmt.Sprintf("--host %s: there is no inventory", name), "leave out --host, or name the inventory with --inventory")
+		return nil, phrases.WithHint(fmt.Sprintf("--host %s: there is no inventory", name), "leave out --host, or name the inventory with --inventory")
 	}
 	if member := inventory.Member(name); member != nil {
 		return member, nil
@@ -221,5 +221,5 @@ func findMember(inventory *scrolls.Inventory, name string) (*scrolls.Member, err
 	if like := scrolls.Likeliest(name, names); like != "" {
 		hint = "did you mean " + like + "?"
 	}
-	return nil, port.WithHint(fmt.Sprintf("--host %s: %s has no such host", name, inventory.Path), hint)
+	return nil, phrases.WithHint(fmt.Sprintf("--host %s: %s has no such host", name, inventory.Path), hint)
 }

@@ -15,7 +15,7 @@ import (
 	"golem/commands/load"
 	"golem/commands/testcmd/sandbox"
 	"golem/internal/pattern"
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 	"golem/scrolls"
 )
 
@@ -164,7 +164,7 @@ func (v *version) atCommit(ctx context.Context, commit fleet.Commit, exported st
 	member := v.member
 	if member != nil {
 		if member = loader.Inventory.Member(member.Name); member == nil {
-			return nil, port.WithHint(fmt.Sprintf("read the commit %.8s: its inventory has no host %s", commit.ID, v.member.Name),
+			return nil, phrases.WithHint(fmt.Sprintf("read the commit %.8s: its inventory has no host %s", commit.ID, v.member.Name),
 				"name an older host with --host, or leave out --from")
 		}
 	}

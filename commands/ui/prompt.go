@@ -16,11 +16,11 @@ import (
 	"golang.org/x/term"
 
 	"golem/commands/display"
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 )
 
 // ErrNoTerminal ends a run that needs approval but has no terminal to ask at.
-var ErrNoTerminal = port.WithHint(
+var ErrNoTerminal = phrases.WithHint(
 	"not applied, nothing was changed: there is no terminal to ask for approval",
 	"use --auto-approve to apply without asking",
 )

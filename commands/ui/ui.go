@@ -15,9 +15,9 @@ import (
 	"golem/apply"
 	"golem/commands/display"
 	"golem/commands/fleet"
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 	"golem/scrolls"
 )
 
@@ -49,7 +49,7 @@ func (u *UI) PrintError(err error) {
 		}
 	}
 	u.Warn("golem: ", err.Error())
-	if hint := port.HintOf(err); hint != "" {
+	if hint := phrases.HintOf(err); hint != "" {
 		u.Warn("hint: ", hint)
 	}
 }

@@ -10,9 +10,9 @@ import (
 	"golem/commands/command"
 	"golem/commands/load"
 	"golem/commands/ui"
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/scrolls/agefile"
 )
@@ -65,7 +65,7 @@ func (opts *options) prepareEdit(env *command.Env) (*edit, error) {
 	if f.isEncrypted() {
 		e.original, err = keys.Decrypt(f.name, f.content)
 	} else if checkErr := scrolls.CheckVariableFile(f.name, f.content); checkErr != nil {
-		err = errors.Join(checkErr, port.WithHint(fmt.Sprintf("encrypt %s: it is no valid file of variables", f.name), "correct it first, or name another file"))
+		err = errors.Join(checkErr, phrases.WithHint(fmt.Sprintf("encrypt %s: it is no valid file of variables", f.name), "correct it first, or name another file"))
 	}
 	if err != nil {
 		return nil, err
@@ -106,7 +106,7 @@ func (e *edit) save() error {
 	case isUnchanged && f.isEncrypted():
 		return e.ui.PrintSentence(f.name + " is unchanged.")
 	case isBlank(e.text):
-		return port.WithHint("edit "+f.name+": the text is empty, so the file is unchanged", "to remove all variables, delete the file, or leave a comment in it")
+		return phrases.WithHint("edit "+f.name+": the text is empty, so the file is unchanged", "to remove all variables, delete the file, or leave a comment in it")
 	}
 	if err := f.save(e.text, e.recipients); err != nil {
 		return err
@@ -144,7 +144,7 @@ func (e *edit) keepDraft(cause error) error {
 		case dir == e.work.memoryDir:
 			hint = "a reboot deletes that file; once the disk takes it: " + move
 		}
-		e.ui.PrintError(port.WithHint(fmt.Sprintf("%s is not saved; your text is in %s, encrypted", f.name, draft), hint))
+		e.ui.PrintError(phrases.WithHint(fmt.Sprintf("%s is not saved; your text is in %s, encrypted", f.name, draft), hint))
 		return code
 	}
 	e.ui.Warn("golem: ", f.name+" is not saved, and no draft can be written. Copy your text from here; it is encrypted:")

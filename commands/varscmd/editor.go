@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"golem/commands/ui"
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 )
 
 // A workCopy is the clear text of a file, in a private directory in memory.
@@ -42,7 +42,7 @@ func newWorkCopy(base string, text []byte) (*workCopy, error) {
 		}
 		return w, nil
 	}
-	return nil, port.WithHint("copy the text for the editor: there is no directory in memory, and golem writes no clear text to a disk",
+	return nil, phrases.WithHint("copy the text for the editor: there is no directory in memory, and golem writes no clear text to a disk",
 		"set XDG_RUNTIME_DIR to a directory on a tmpfs or a RAM disk")
 }
 
@@ -61,7 +61,7 @@ func (w *workCopy) remove() error {
 	err := os.RemoveAll(dir)
 	w.keepAlive.Close()
 	if cleanErr := w.cleaner.Wait(); err != nil && cleanErr != nil {
-		return port.WrapWithHint(fmt.Errorf("delete the clear text: %w", err), "delete "+dir)
+		return phrases.WrapWithHint(fmt.Errorf("delete the clear text: %w", err), "delete "+dir)
 	}
 	return nil
 }
@@ -87,7 +87,7 @@ func (w *workCopy) edit(ctx context.Context, u *ui.UI) error {
 	if ctx.Err() != nil || err == nil {
 		return ctx.Err()
 	}
-	return port.WrapWithHint(fmt.Errorf("run the editor %s: %w", editor, err), "set VISUAL or EDITOR to use another editor")
+	return phrases.WrapWithHint(fmt.Errorf("run the editor %s: %w", editor, err), "set VISUAL or EDITOR to use another editor")
 }
 
 func defaultEditor() string {

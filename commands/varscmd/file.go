@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 	"golem/scrolls/agefile"
 )
 
@@ -41,7 +41,7 @@ func (f *varFile) read() (err error) {
 	if _, err := os.Lstat(f.name); errors.Is(err, fs.ErrNotExist) {
 		dir, base := filepath.Split(f.name)
 		if dir, err = realPath(dir + "."); err != nil || base == "" {
-			return port.WithHint("its directory does not exist", "check the path, or create the directory")
+			return phrases.WithHint("its directory does not exist", "check the path, or create the directory")
 		}
 		f.path = filepath.Join(dir, base)
 		return nil

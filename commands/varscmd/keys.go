@@ -9,8 +9,8 @@ import (
 
 	"golem/commands/command"
 	"golem/commands/load"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 	"golem/scrolls/agefile"
 )
 
@@ -48,11 +48,11 @@ func (k *keyring) recipientsOf(f *varFile) (*agefile.Recipients, error) {
 	}
 	const orForce = "; with --force, golem encrypts a file that you cannot read"
 	if k.path == "" {
-		return nil, port.WithHint(fmt.Sprintf("encrypt %s: no key was given, so golem cannot tell whether %s has yours", f.name, r.Path),
+		return nil, phrases.WithHint(fmt.Sprintf("encrypt %s: no key was given, so golem cannot tell whether %s has yours", f.name, r.Path),
 			"name the file with your age key: --identity FILE, or GOLEM_IDENTITY"+orForce)
 	}
 	if _, err := k.Decrypt(f.name, probe); err != nil {
-		return nil, port.WithHint(fmt.Sprintf("encrypt %s: your key %s is not among the recipients in %s", f.name, k.path, r.Path),
+		return nil, phrases.WithHint(fmt.Sprintf("encrypt %s: your key %s is not among the recipients in %s", f.name, k.path, r.Path),
 			"add its public key to that file"+orForce)
 	}
 	return r, nil
@@ -71,6 +71,6 @@ func findRecipients(f *varFile) (*agefile.Recipients, error) {
 		}
 		return agefile.ParseRecipients(path, text)
 	}
-	return nil, port.WithHint(fmt.Sprintf("encrypt %s: there is no %s beside it, or above it in a git repository", f.name, recipientsFile),
+	return nil, phrases.WithHint(fmt.Sprintf("encrypt %s: there is no %s beside it, or above it in a git repository", f.name, recipientsFile),
 		"list the public keys of its readers: age-keygen -y KEY >> "+host.CommandText([]string{load.ShortPath(filepath.Join(dirs[len(dirs)-1], recipientsFile))}))
 }

@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"golem/commands/command"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/scrolls/agefile"
 )
@@ -51,12 +51,12 @@ func (opts *options) rekey(ctx context.Context, env *command.Env) error {
 		env.UI.Warn("note: ", name+" is left out: your key does not open it, or it holds no variables")
 	}
 	if len(r.files) == 0 {
-		return port.WithHint("rekey "+strings.Join(paths, ", ")+": there is no encrypted file of variables", "golem vars edit FILE creates one")
+		return phrases.WithHint("rekey "+strings.Join(paths, ", ")+": there is no encrypted file of variables", "golem vars edit FILE creates one")
 	}
 	for i, f := range r.files {
 		err := f.save(f.text, f.recipients)
 		if err != nil && i > 0 {
-			env.UI.PrintError(port.WrapWithHint(err, "the remaining files still have their old recipients; run this command again"))
+			env.UI.PrintError(phrases.WrapWithHint(err, "the remaining files still have their old recipients; run this command again"))
 			return command.ExitPartial
 		}
 		if err != nil {
@@ -112,7 +112,7 @@ func mayBeEncrypted(path string) bool {
 func (r *rekeying) addFile(name string, isCertain bool) error {
 	f, err := readVarFile(name)
 	if err == nil && !f.isEncrypted() {
-		return port.WithHint("rekey "+name+": it is not encrypted", host.CommandText([]string{"golem", "vars", "edit", name})+" encrypts it")
+		return phrases.WithHint("rekey "+name+": it is not encrypted", host.CommandText([]string{"golem", "vars", "edit", name})+" encrypts it")
 	}
 	var text []byte
 	if err == nil {

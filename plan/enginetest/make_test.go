@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 	"golem/scrolls"
 )
 
@@ -123,7 +123,7 @@ func TestMakeReportsAllErrorsOfAPhaseWithTheirPositions(t *testing.T) {
 func TestMakeRefusesToRemoveAProtectedGlyph(t *testing.T) {
 	h := newTree(t)
 	h.apply("file \"/x\" {\ncontent = \"1\"\nprotect = true\n}")
-	if _, err := h.make(""); err == nil || !strings.Contains(err.Error(), "file:/x is protected") || port.HintOf(err) == "" {
+	if _, err := h.make(""); err == nil || !strings.Contains(err.Error(), "file:/x is protected") || phrases.HintOf(err) == "" {
 		t.Errorf("the error is %v", err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"golem/apply" //nolint:depguard // the tests need a journal with a past, and only a run writes one
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
@@ -234,7 +235,7 @@ func refuses(t *testing.T, err error, want string) {
 	case err != nil && want == "":
 		t.Errorf("it fails: %v", err)
 	case err != nil:
-		says(t, err.Error()+"; "+port.HintOf(err), want)
+		says(t, err.Error()+"; "+phrases.HintOf(err), want)
 	}
 }
 

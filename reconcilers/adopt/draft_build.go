@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/adopt/edits"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -195,7 +196,7 @@ func (c *drafter) remarkOnManaged(applied []state.Applied) {
 		if len(all) > most {
 			all = append(all[:most], fmt.Sprintf("%d more (golem state list)", len(all)-most))
 		}
-		c.remark("golem already manages these, under the name %q: %s", name, port.AndList(all))
+		c.remark("golem already manages these, under the name %q: %s", name, phrases.AndList(all))
 	}
 }
 

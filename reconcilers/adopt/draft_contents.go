@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"golem/internal/pattern"
+	"golem/internal/phrases"
 	"golem/reconcilers/adopt/edits"
 	"golem/reconcilers/adopt/secrets"
 	"golem/reconcilers/host"
@@ -291,7 +292,7 @@ func (c *drafter) renderInline(it *item, isSecret bool) bool {
 	case isSecret:
 		c.remark("%s: it holds a password or a key, so its bytes are not printed; --out keeps those in a file of variables", where)
 	case size > maxPrinted:
-		c.remark("%s: its %s are too many for a scroll; --out copies it", where, port.BytesText(int64(size)))
+		c.remark("%s: its %s are too many for a scroll; --out copies it", where, phrases.BytesText(int64(size)))
 	default:
 		attr, value := contentAttr(string(it.content.data))
 		it.attrs[attr] = value

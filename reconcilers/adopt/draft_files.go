@@ -11,11 +11,11 @@ import (
 	"strings"
 
 	"golem/internal/pattern"
+	"golem/internal/phrases"
 	"golem/reconcilers/adopt/edits"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/linux"
 	"golem/reconcilers/kinds/apt"
-	"golem/reconcilers/port"
 	"golem/reconcilers/system/dpkg"
 	"golem/scrolls"
 )
@@ -39,7 +39,7 @@ func (c *drafter) addFile(p, why string) *item {
 		}
 	}
 	if int64(len(n.Data)) != n.Size {
-		c.remark("%s (%s): its %s are too many for a scroll; declare it with a source", host.Quoted(p), why, port.BytesText(n.Size))
+		c.remark("%s (%s): its %s are too many for a scroll; declare it with a source", host.Quoted(p), why, phrases.BytesText(n.Size))
 		return nil
 	}
 	if p == hostsFile {
@@ -80,7 +80,7 @@ func (c *drafter) addFile(p, why string) *item {
 // remarkOnAttributes adds a remark about a path's extended attributes, which the scroll does not reproduce.
 func (c *drafter) remarkOnAttributes(p string, n host.Node) {
 	if names := attributeNames(n); len(names) > 0 {
-		c.remark("the ACL, capabilities or attributes of %s: %s", host.Quoted(p), port.AndList(names))
+		c.remark("the ACL, capabilities or attributes of %s: %s", host.Quoted(p), phrases.AndList(names))
 	}
 }
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"golem/internal/pattern"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 	"golem/reconcilers/port/triggers"
 	"golem/reconcilers/system/systemd"
 	"golem/scrolls"
@@ -45,7 +45,7 @@ func (c *drafter) addServices() error {
 		if u.File == "disabled" && slices.ContainsFunc(u.TriggeredBy, c.isListening) { // socket-activated: a reload can kill sshd
 			delete(it.attrs, "state")
 			it.watch.canReload = false
-			it.why = fmt.Sprintf("%s starts it and has its port: a new port needs a restart of that, too", port.AndList(u.TriggeredBy))
+			it.why = fmt.Sprintf("%s starts it and has its port: a new port needs a restart of that, too", phrases.AndList(u.TriggeredBy))
 		}
 	}
 	return c.remarkOnFailed()

@@ -12,6 +12,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kinds/apt"
 	"golem/reconcilers/kinds/compose"
@@ -148,7 +149,7 @@ func (s *scanner) packages() error {
 	}
 	foreign, err := dpkg.ForeignArchitectures(s.w.Host)
 	if len(foreign) > 0 {
-		s.remark("dpkg also takes packages of the architecture %s (dpkg --add-architecture)", port.AndList(foreign))
+		s.remark("dpkg also takes packages of the architecture %s (dpkg --add-architecture)", phrases.AndList(foreign))
 	}
 	for _, resource := range slices.Sorted(maps.Keys(s.dpkg.Packages)) {
 		p := s.dpkg.Packages[resource]

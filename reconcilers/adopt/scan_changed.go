@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/internal/pattern"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/dpkg"
@@ -96,7 +97,7 @@ func (s *scanner) changedFiles() error {
 func (s *scanner) remarkOnMetadata(p, owner string, n host.Node) {
 	more := ""
 	if names := attributeNames(n); len(names) > 0 {
-		more = ", with " + port.AndList(names)
+		more = ", with " + phrases.AndList(names)
 	}
 	s.remark("%s of %s: its mode, owner or attributes were changed, it is %04o %s:%s%s now",
 		host.Quoted(p), owner, n.Mode, s.w.Host.UserName(n.UID), s.w.Host.GroupName(n.GID), more)

@@ -9,8 +9,8 @@ import (
 
 	"github.com/bmatcuk/doublestar/v4"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 	"golem/reconcilers/undo/uses"
 )
 
@@ -135,5 +135,5 @@ func firstOf(words []string, most int) string {
 	if len(words) > most {
 		words = append(words[:most:most], fmt.Sprintf("%d more", len(words)-most))
 	}
-	return port.AndList(words)
+	return phrases.AndList(words)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/backup/hostunits"
 	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/host"
@@ -31,7 +32,7 @@ func CheckDatabases(ctx context.Context, w *port.World, set port.DataSet) error 
 			continue
 		}
 		if size, err := Checkpoints(w).Databases.Size(ctx, item.Database); err == nil && size < 0 {
-			return checkpoint.UnknownDataError(port.WithHint(fmt.Sprintf("this host has no %s, and golem cannot copy a database on another host", item.Database),
+			return checkpoint.UnknownDataError(phrases.WithHint(fmt.Sprintf("this host has no %s, and golem cannot copy a database on another host", item.Database),
 				`write the key of a database of this host, like "database:shop" or "database:shop:mariadb"`))
 		}
 	}

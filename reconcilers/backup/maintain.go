@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/data/restic"
 	"golem/reconcilers/data/series"
-	"golem/reconcilers/port"
 )
 
 // maintenance keeps the repository sound and small.
@@ -117,7 +117,7 @@ func (m *maintenance) expire(ctx context.Context, isFull bool) (int, error) {
 	}
 	expiring := rules.Expiring(m.repository.snapshots, m.state.writer(), time.Now())
 	if len(expiring) > 0 {
-		m.out.beginf("Deleting %s", port.Counted(len(expiring), "old snapshot"))
+		m.out.beginf("Deleting %s", phrases.Counted(len(expiring), "old snapshot"))
 		if err := m.repository.restic.Forget(ctx, expiring); err != nil {
 			return 0, err
 		}
@@ -158,6 +158,6 @@ func (m *maintenance) expireByHand(ctx context.Context) error {
 	if err != nil {
 		return failf("The expiry failed: %s. restic needs a little room to work.", causeOf(err))
 	}
-	m.out.sayf("%s expired. The repository has %d.", port.Counted(count, "snapshot"), len(m.repository.snapshots))
+	m.out.sayf("%s expired. The repository has %d.", phrases.Counted(count, "snapshot"), len(m.repository.snapshots))
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/stopped"
@@ -117,7 +118,7 @@ func migrateAgain(d *dirs, out *output) error {
 		return nil
 	}
 	slices.Sort(names)
-	out.sayf("The next golem apply runs the migration of %s again.", port.AndList(names))
+	out.sayf("The next golem apply runs the migration of %s again.", phrases.AndList(names))
 	return nil
 }
 
@@ -150,7 +151,7 @@ func (s *hostState) makeMigrationsDue(jobs []*job) (news string, err error) {
 		return "", nil
 	}
 	slices.Sort(names)
-	return "The next golem apply migrates the restored data of " + port.AndList(names) + ". To return to an earlier release, run golem rollback first.", nil
+	return "The next golem apply migrates the restored data of " + phrases.AndList(names) + ". To return to an earlier release, run golem rollback first.", nil
 }
 
 // makeSwitchDue has the release tested on the migrated data, and its units restarted, as after any migration.

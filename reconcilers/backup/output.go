@@ -10,7 +10,7 @@ import (
 	"github.com/mattn/go-runewidth"
 	"golang.org/x/term"
 
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 )
 
 // An output prints results and progress. A terminal gets one line of progress that changes; a pipe gets a few lines.
@@ -58,7 +58,7 @@ func (o *output) advance(done, total int64) {
 	switch {
 	case o.width == 0 && time.Since(o.lastShown) < pause:
 	case total == 0:
-		o.show(o.task + ": " + port.BytesText(done))
+		o.show(o.task + ": " + phrases.BytesText(done))
 	default:
 		o.show(fmt.Sprintf("%s: %d%%", o.task, min(99, 100*done/total)))
 	}

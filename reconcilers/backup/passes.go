@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/backup/interlock"
 	"golem/reconcilers/backup/sqlitecopy"
-	"golem/reconcilers/port"
 )
 
 // twoPasses saves a draft that has items with stop (ADR 0145). The first pass uploads while the services run. The second
@@ -137,7 +137,7 @@ func (t *twoPasses) faultsOfRuns(ctx context.Context, lines []string, since time
 	ran, err := t.stopper.units.RanSince(ctx, slices.Compact(slices.Sorted(strings.FieldsSeq(strings.Join(lines, " ")))), since)
 	switch {
 	case len(ran) > 0:
-		return []string{port.AndList(ran) + " ran during the backup, although stop names it. Add the unit that starts it to stop."}
+		return []string{phrases.AndList(ran) + " ran during the backup, although stop names it. Add the unit that starts it to stop."}
 	case err != nil:
 		return []string{"golem cannot tell whether the stopped services stayed down: " + causeOf(err) + "."}
 	}

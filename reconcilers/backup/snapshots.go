@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"time"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/data/restic"
 	"golem/reconcilers/data/series"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 )
 
 const timeLayout = "2006-01-02 15:04 UTC"
@@ -92,11 +92,11 @@ func ageOf(then time.Time) string {
 	const day = 24 * time.Hour
 	switch age := max(0, time.Since(then)); {
 	case age >= 2*day:
-		return port.Counted(int(age/day), "day") + " old"
+		return phrases.Counted(int(age/day), "day") + " old"
 	case age >= 2*time.Hour:
-		return port.Counted(int(age/time.Hour), "hour") + " old"
+		return phrases.Counted(int(age/time.Hour), "hour") + " old"
 	default:
-		return port.Counted(int(age/time.Minute), "minute") + " old"
+		return phrases.Counted(int(age/time.Minute), "minute") + " old"
 	}
 }
 
@@ -107,12 +107,12 @@ func lineOf(s series.Snapshot) string {
 
 // sizeOf formats a count, like "1048 files, 52.0 MB".
 func sizeOf(c series.Count) string {
-	text := port.BytesText(c.Bytes)
+	text := phrases.BytesText(c.Bytes)
 	if c.Files > 0 {
-		text = port.Counted(int(c.Files), "file") + ", " + text
+		text = phrases.Counted(int(c.Files), "file") + ", " + text
 	}
 	if c.Tables > 0 {
-		text = port.Counted(c.Tables, "table") + ", " + text
+		text = phrases.Counted(c.Tables, "table") + ", " + text
 	}
 	return text
 }

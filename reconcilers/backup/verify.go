@@ -11,11 +11,11 @@ import (
 	"syscall"
 	"time"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/backup/dumplog"
 	"golem/reconcilers/data/series"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kinds/database"
-	"golem/reconcilers/port"
 	"golem/reconcilers/system/room"
 )
 
@@ -167,7 +167,7 @@ func (r *verifyRun) add(item string, verified database.Verified, err error) stri
 		return ""
 	}
 	r.Whole = append(r.Whole, item)
-	return fmt.Sprintf("The dump of %s restores whole: %s, %s.", item, port.Counted(verified.Tables, "table"), port.Counted(int(verified.Rows), "row"))
+	return fmt.Sprintf("The dump of %s restores whole: %s, %s.", item, phrases.Counted(verified.Tables, "table"), phrases.Counted(int(verified.Rows), "row"))
 }
 
 func scratchOf(log dumplog.Store) string { return log.VerifyDir() + "/scratch" }

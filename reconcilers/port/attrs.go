@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"golem/internal/pattern"
+	"golem/internal/phrases"
 	"golem/scrolls"
 )
 
@@ -106,28 +107,12 @@ var ProgramName = pattern.Of(`^[A-Za-z0-9_][A-Za-z0-9_.+-]*$`)
 // EnvName matches the name of an environment variable.
 var EnvName = pattern.Of(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
-// AndList joins words as "a, b and c".
-func AndList(words []string) string {
-	if len(words) < 2 {
-		return strings.Join(words, "")
-	}
-	return strings.Join(words[:len(words)-1], ", ") + " and " + words[len(words)-1]
-}
-
 // NounNames returns a noun with its names: "the port 80", "the groups adm and video".
 func NounNames(noun string, names []string) string {
 	if len(names) > 1 {
 		noun += "s"
 	}
-	return "the " + noun + " " + AndList(names)
-}
-
-// Counted formats a number with its noun: "1 key", "3 keys".
-func Counted(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
+	return "the " + noun + " " + phrases.AndList(names)
 }
 
 // ServiceOf returns name with the suffix ".service".

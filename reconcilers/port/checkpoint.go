@@ -3,6 +3,7 @@ package port
 import (
 	"time"
 
+	"golem/internal/phrases"
 	"golem/scrolls"
 )
 
@@ -67,9 +68,9 @@ func DescribeData(all []SizedData) string {
 	for _, one := range all {
 		size := "not there yet"
 		if one.Bytes >= 0 {
-			size = BytesText(one.Bytes)
+			size = phrases.BytesText(one.Bytes)
 		}
 		texts = append(texts, one.Name+" ("+size+")")
 	}
-	return AndList(texts)
+	return phrases.AndList(texts)
 }

@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	_ "golem/e2e/steady" // the same cases at every run
-
+	"golem/internal/phrases"
 	"golem/reconcilers/port"
 )
 
@@ -87,7 +87,7 @@ func patch(t *rapid.T, old, diff string) string {
 
 func TestBytesTextFormatsSizesInDecimalUnits(t *testing.T) {
 	for n, want := range map[int64]string{0: "0 bytes", 1: "1 byte", 38: "38 bytes", 999: "999 bytes", 1000: "1 kB", 1234: "1.2 kB", 999_950: "1 MB", 300e6: "300 MB"} {
-		if got := port.BytesText(n); got != want {
+		if got := phrases.BytesText(n); got != want {
 			t.Errorf("%d is spelled %q, not %q", n, got, want)
 		}
 	}

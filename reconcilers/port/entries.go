@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"slices"
 
+	"golem/internal/phrases"
 	"golem/scrolls"
 )
 
@@ -23,7 +24,7 @@ func NoteEntries(c *Change, old, next *scrolls.Glyph) {
 	for _, attr := range attrs {
 		secret := next.SecretEntries[attr]
 		if old == nil {
-			c.AddNote(attr + " has the sensitive " + AndList(secret))
+			c.AddNote(attr + " has the sensitive " + phrases.AndList(secret))
 			continue
 		}
 		was, is := Object(old.Attrs, attr), Object(next.Attrs, attr)
@@ -41,7 +42,7 @@ func NoteEntries(c *Change, old, next *scrolls.Glyph) {
 		}
 		if len(changed) > 0 {
 			slices.Sort(changed)
-			c.AddNote(attr + " changes in " + AndList(changed))
+			c.AddNote(attr + " changes in " + phrases.AndList(changed))
 		}
 	}
 }

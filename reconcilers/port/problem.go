@@ -3,6 +3,7 @@ package port
 import (
 	"fmt"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host/linux"
 	"golem/scrolls"
 )
@@ -38,13 +39,13 @@ func NeedProc(job string) error {
 	if linux.HasProc() {
 		return nil
 	}
-	return &UnavailableError{Err: WithHint(job+": /proc is not mounted", "mount it in the chroot: mount -t proc proc /proc")}
+	return &UnavailableError{Err: phrases.WithHint(job+": /proc is not mounted", "mount it in the chroot: mount -t proc proc /proc")}
 }
 
 // RemovalOnTree refuses to remove a command, container or the like under --root.
 // A tree's journal has those kinds if the tree is the disk of a host that once ran.
 func RemovalOnTree(key scrolls.Key) error {
-	return WithHint(fmt.Sprintf("remove %s: %v", key, ErrOnTree), "boot the disk, or drop the glyph's record with golem state forget")
+	return phrases.WithHint(fmt.Sprintf("remove %s: %v", key, ErrOnTree), "boot the disk, or drop the glyph's record with golem state forget")
 }
 
 // CheckEnsure validates the value of the argument ensure.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"golem/internal/phrases"
 	"golem/scrolls"
 )
 
@@ -56,7 +57,7 @@ func (d *Deferral) Text() string {
 		keys = append(slices.Clone(keys[len(keys)-most:]), fmt.Sprintf("%d more", len(keys)-most))
 	}
 	if len(keys) > 0 {
-		text += ", after " + AndList(keys)
+		text += ", after " + phrases.AndList(keys)
 	}
 	return text
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/aptget"
 	"golem/reconcilers/system/dpkg"
@@ -53,7 +54,7 @@ func (b Block) refusal(names []string) error {
 	} else if b.IsWholeSet {
 		hint = "wait for newer versions, leave the bad package out with --exclude or apt-mark hold, or run golem upgrade --again"
 	}
-	return port.WithHint(fmt.Sprintf("%s@%d had these versions of %s and was rolled back, so an unattended run does not repeat it",
+	return phrases.WithHint(fmt.Sprintf("%s@%d had these versions of %s and was rolled back, so an unattended run does not repeat it",
 		port.UpgradeLineage, b.Revision, port.SomeNames(names)), hint)
 }
 

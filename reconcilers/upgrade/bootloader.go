@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kinds/apt/migration"
 	"golem/reconcilers/port"
@@ -137,7 +138,7 @@ func (k *work) describeGRUB(r *restorer) {
 func (r *restorer) installGRUB(client aptget.Client) error {
 	for _, argv := range r.grubCommands() {
 		if _, err := client.Change(argv...); err != nil {
-			return port.WrapWithHint(fmt.Errorf("install the restored GRUB: %w", err),
+			return phrases.WrapWithHint(fmt.Errorf("install the restored GRUB: %w", err),
 				"the host may not boot until that command succeeds; mend the cause, then run golem recover")
 		}
 		if err := grub.Sync(r.w.Host); err != nil {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/kinds/apt/migration"
 	"golem/reconcilers/kinds/apt/txn"
@@ -71,7 +72,7 @@ func (c *chooser) leaveOutUncopyable(p Package, cause error) error {
 	for _, version := range append(c.newer(p.Name), p.To) {
 		c.block(p.Name, version, "golem cannot take its checkpoint: "+cause.Error())
 	}
-	c.uncopyable = append(c.uncopyable, port.WrapWithHint(fmt.Errorf("%s is left out, because golem cannot take its checkpoint: %w", p.Name, cause), noCheckpointHint))
+	c.uncopyable = append(c.uncopyable, phrases.WrapWithHint(fmt.Errorf("%s is left out, because golem cannot take its checkpoint: %w", p.Name, cause), noCheckpointHint))
 	err := c.simulateRest()
 	if slices.Contains(namesOf(c.packages), p.Name) { // apt has found yet another version, as for a pin
 		c.packages = nil
@@ -83,7 +84,7 @@ func (c *chooser) leaveOutUncopyable(p Package, cause error) error {
 func (k *work) takeCheckpoints(ctx context.Context, w *port.World) error {
 	for _, set := range k.sets {
 		if err := w.Checkpoint(ctx, *set); err != nil {
-			return port.WrapWithHint(&aptFailure{error: err, changedNothing: true}, "no package has changed; "+noCheckpointHint)
+			return phrases.WrapWithHint(&aptFailure{error: err, changedNothing: true}, "no package has changed; "+noCheckpointHint)
 		}
 	}
 	return nil
@@ -111,7 +112,7 @@ func (k *work) planForData(ctx context.Context, w *port.World) error {
 		name := strings.Join(key.Parts(), ":")
 		switch installed := db.State(name).InstalledVersion(); {
 		case installed == "":
-			return port.WithHint(name+" is not installed any more", "install "+name+" "+version+" first")
+			return phrases.WithHint(name+" is not installed any more", "install "+name+" "+version+" first")
 		case dpkg.CompareVersions(version, installed) < 0:
 			older[name] = version
 		case version != installed:
@@ -141,8 +142,8 @@ func (k *work) planOlder(ctx context.Context, w *port.World, upgrades []Record, 
 	case at < 0:
 		return nil
 	case at < len(upgrades)-1:
-		return port.WithHint(fmt.Sprintf("the data belongs to %s %s, and %s came after the one that replaced that version",
-			name, versions[name], port.Counted(len(upgrades)-1-at, "more upgrade")), "undo each of those with golem rollback --upgrade first")
+		return phrases.WithHint(fmt.Sprintf("the data belongs to %s %s, and %s came after the one that replaced that version",
+			name, versions[name], phrases.Counted(len(upgrades)-1-at, "more upgrade")), "undo each of those with golem rollback --upgrade first")
 	}
 	k.wish.Number = upgrades[at].Number
 	return k.planRollback(ctx, w)
@@ -152,7 +153,7 @@ func (k *work) planOlder(ctx context.Context, w *port.World, upgrades []Record, 
 func (k *work) checkVersionsOfData(versions map[string]string) error {
 	for _, name := range slices.Sorted(maps.Keys(versions)) {
 		if !slices.ContainsFunc(k.record.Packages, func(p Package) bool { return p.Name == name && p.To == versions[name] }) {
-			return port.WithHint(fmt.Sprintf("the data belongs to %s %s, and golem cannot get that version", name, versions[name]),
+			return phrases.WithHint(fmt.Sprintf("the data belongs to %s %s, and golem cannot get that version", name, versions[name]),
 				fmt.Sprintf("stop its services, install it with apt-get install %s=%s or from a file, and run this command again", name, versions[name]))
 		}
 	}

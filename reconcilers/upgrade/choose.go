@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kinds/apt/txn"
 	"golem/reconcilers/port"
@@ -149,7 +150,7 @@ func (c *chooser) limitToSecurity() error {
 		return err
 	}
 	if len(sources) == 0 {
-		return port.WithHint("apt has no list of a security archive, so --security would find nothing",
+		return phrases.WithHint("apt has no list of a security archive, so --security would find nothing",
 			"add your release's security archive to apt's sources, or upgrade without --security")
 	}
 	for _, name := range c.db.Installed() {
@@ -194,7 +195,7 @@ func (c *chooser) limitToNames() error {
 	}
 	var unknown string
 	if c.asked, unknown = c.installedOf(c.Packages); unknown != "" {
-		return port.WithHint(host.Quoted(unknown)+" is not installed", "golem upgrade takes the names of installed packages; a scroll installs others")
+		return phrases.WithHint(host.Quoted(unknown)+" is not installed", "golem upgrade takes the names of installed packages; a scroll installs others")
 	}
 	c.call.Only = slices.DeleteFunc(slices.Clone(c.asked), func(name string) bool {
 		isAllowed := func(version string) bool { return c.limits[name+"="+version] == "" }
@@ -218,7 +219,7 @@ func (c *chooser) simulate() error {
 		if p.To != "" {
 			pinned = append(pinned, p.pinned())
 		} else if !c.Full {
-			return port.WithHint("apt would have to remove "+p.Name, "--full allows removals")
+			return phrases.WithHint("apt would have to remove "+p.Name, "--full allows removals")
 		}
 	}
 	c.apt.Expect(pinned)

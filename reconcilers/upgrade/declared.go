@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/dpkg"
 )
@@ -25,7 +26,7 @@ func (c *chooser) keepDeclared() error {
 			c.block(p.Name, p.To, "it "+why)
 		}
 		if len(c.call.Blocked) == blocked || c.call.Only != nil {
-			return port.WithHint("apt "+why, "take it out of that scroll first, or upgrade without --full")
+			return phrases.WithHint("apt "+why, "take it out of that scroll first, or upgrade without --full")
 		}
 		if err := c.simulate(); err != nil {
 			return err

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/pathclass"
 	"golem/reconcilers/host/replace"
@@ -54,7 +55,7 @@ func (k *work) extendTimeout(w *port.World) (end func()) {
 func (k *work) fetch(ctx context.Context, w *port.World) error {
 	defer k.extendTimeout(w)()
 	if err := plainApt(ctx, w).FetchUpgrade(k.call); err != nil {
-		return port.WrapWithHint(fmt.Errorf("download the packages: %w", err), cmp.Or(port.HintOf(err),
+		return phrases.WrapWithHint(fmt.Errorf("download the packages: %w", err), cmp.Or(phrases.HintOf(err),
 			"nothing was changed; if the mirror lacks a package, --exclude or apt-mark hold lets the others through"))
 	}
 	if err := k.measureKernels(ctx, w); err != nil {
@@ -180,7 +181,7 @@ func (k *work) runApt(ctx context.Context, w *port.World, t *port.Turn, db *dpkg
 		return out, err
 	}).RunUpgrade(k.call, k.prepareMigrations(ctx, w, t)...)
 	if err != nil && strings.Contains(err.Error(), "No space left on device") {
-		return port.WrapWithHint(err, k.roomHint()+"; then run golem upgrade --again")
+		return phrases.WrapWithHint(err, k.roomHint()+"; then run golem upgrade --again")
 	}
 	if err := k.tolerateUnconfigured(ctx, w, err); err != nil {
 		return k.record.blameApt(w.Host, err, exceeded)

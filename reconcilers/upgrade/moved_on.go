@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/port"
 	"golem/reconcilers/undo/changeset"
 	"golem/reconcilers/undo/watch"
@@ -65,7 +66,7 @@ func (r *restorer) checkMovedOn() error {
 		if f.Clashes {
 			relation = "conflicts with"
 		}
-		return port.WithHint(fmt.Sprintf("%v, and the others cannot be rolled back without it: %s %s %s", why, f.Package, relation, f.Other), port.HintOf(why))
+		return phrases.WithHint(fmt.Sprintf("%v, and the others cannot be rolled back without it: %s %s %s", why, f.Package, relation, f.Other), phrases.HintOf(why))
 	}
 	return nil
 }

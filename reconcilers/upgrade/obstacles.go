@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 	"golem/reconcilers/system/dpkg"
 	"golem/reconcilers/undo/watch"
 	"golem/state"
@@ -27,7 +27,7 @@ func (r *restorer) checkVersions() error {
 			r.leave(p.Name) // somebody has purged it since, so its configuration is gone
 		case version == p.To:
 		case p.To == "":
-			return port.WithHint(fmt.Sprintf("%s was installed again since, as %s", p.Name, version), "remove it first")
+			return phrases.WithHint(fmt.Sprintf("%s was installed again since, as %s", p.Name, version), "remove it first")
 		default:
 			if err := r.leaveMovedOn(p); err != nil {
 				return err
@@ -43,7 +43,7 @@ func otherVersion(p Package, version string) error {
 	if dpkg.CompareVersions(version, p.To) < 0 {
 		how = "downgraded"
 	}
-	return port.WithHint(fmt.Sprintf("%s was %s since, from %s to %s", p.Name, how, p.To, version),
+	return phrases.WithHint(fmt.Sprintf("%s was %s since, from %s to %s", p.Name, how, p.To, version),
 		fmt.Sprintf("golem rolls back only what it left; apt-get install %s restores that, if an archive has it", p.pinned()))
 }
 
@@ -53,7 +53,7 @@ func (r *restorer) checkFiles() error {
 		taken, old := r.takenFrom(name), r.status.before.Package(name)
 		for _, at := range slices.Sorted(maps.Keys(taken)) {
 			if !slices.ContainsFunc(r.db.Packages[taken[at]].Replaces, old.Satisfies) {
-				return port.WithHint(fmt.Sprintf("%s has %s now, and so has the old %s", taken[at], host.Quoted(at), name), "remove "+taken[at]+" first")
+				return phrases.WithHint(fmt.Sprintf("%s has %s now, and so has the old %s", taken[at], host.Quoted(at), name), "remove "+taken[at]+" first")
 			}
 		}
 	}
@@ -82,14 +82,14 @@ func (r *restorer) checkRelations() error {
 		switch {
 		case slices.Contains(today, f):
 		case f.Clashes:
-			return port.WithHint(fmt.Sprintf("%s would conflict with %s", f.Package, f.Other), "remove the one that came after the upgrade first")
+			return phrases.WithHint(fmt.Sprintf("%s would conflict with %s", f.Package, f.Other), "remove the one that came after the upgrade first")
 		case r.back[f.Package]:
-			return port.WithHint(fmt.Sprintf("the old %s needs %s, which was removed or replaced since", f.Package, f.Other), "install that first")
+			return phrases.WithHint(fmt.Sprintf("the old %s needs %s, which was removed or replaced since", f.Package, f.Other), "install that first")
 		case r.stay[f.Package] && r.whyLoaderStays(r.w.Host, f.Package) != "":
-			return port.WithHint(fmt.Sprintf("%s needs %s, and stays: %s", f.Package, f.Other, r.whyLoaderStays(r.w.Host, f.Package)),
+			return phrases.WithHint(fmt.Sprintf("%s needs %s, and stays: %s", f.Package, f.Other, r.whyLoaderStays(r.w.Host, f.Package)),
 				"install its old version with apt first, if an archive has it")
 		default:
-			return port.WithHint(fmt.Sprintf("%s needs %s, which the upgrade brought", f.Package, f.Other), "remove "+f.Package+" first")
+			return phrases.WithHint(fmt.Sprintf("%s needs %s, which the upgrade brought", f.Package, f.Other), "remove "+f.Package+" first")
 		}
 	}
 	return nil
@@ -120,11 +120,11 @@ func (r *Record) checkDeclared(declared map[string]state.Layer, rollsBack func(n
 		isAbsent, wish := args.absent, args.version
 		switch {
 		case isAbsent && p.From != "" && p.To == "":
-			return port.WithHint(fmt.Sprintf("%s would come back, and the scroll %s declares it absent", p.Name, layer.Lineage), "change that scroll first")
+			return phrases.WithHint(fmt.Sprintf("%s would come back, and the scroll %s declares it absent", p.Name, layer.Lineage), "change that scroll first")
 		case !isAbsent && p.From == "":
-			return port.WithHint(fmt.Sprintf("%s would go, and the scroll %s declares it", p.Name, layer.Lineage), "take it out of that scroll first")
+			return phrases.WithHint(fmt.Sprintf("%s would go, and the scroll %s declares it", p.Name, layer.Lineage), "take it out of that scroll first")
 		case !isAbsent && dpkg.Fits(wish, p.To) && !dpkg.Fits(wish, p.From):
-			return port.WithHint(fmt.Sprintf("%s would return to %s, and the scroll %s declares version %q", p.Name, p.From, layer.Lineage, wish),
+			return phrases.WithHint(fmt.Sprintf("%s would return to %s, and the scroll %s declares version %q", p.Name, p.From, layer.Lineage, wish),
 				"change that scroll first")
 		}
 	}

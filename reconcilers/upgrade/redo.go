@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/replace"
 	"golem/reconcilers/kinds/apt/migration"
@@ -113,7 +114,7 @@ func (again *redo) runIfNeeded(ctx context.Context, down map[string]error) (stri
 	}
 	return port.JoinReasons(others, fmt.Sprintf("golem has restored the new version of %s, because %s does not run in the old one any more, so its data may be migrated; "+
 		"to roll back, stop the service, restore that data from your own backup, and then run golem rollback --upgrade",
-		port.AndList(forward.Names()), port.AndList(services))), again.keepWayBack(forward)
+		phrases.AndList(forward.Names()), phrases.AndList(services))), again.keepWayBack(forward)
 }
 
 // open returns a restorer for the new versions of some packages, and of those that they cannot do without.

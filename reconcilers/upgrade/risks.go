@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kinds/apt/migration"
 	"golem/reconcilers/port"
@@ -38,9 +39,9 @@ func runningKernel(h *host.Host) string {
 func (r *Record) WhyItStays() error {
 	switch {
 	case r.Unwatched != "":
-		return port.WithHint("golem could not watch the upgrade, so it stays", "mend the host by hand, or have apt install the old versions")
+		return phrases.WithHint("golem could not watch the upgrade, so it stays", "mend the host by hand, or have apt install the old versions")
 	case len(r.Converts) > 0:
-		return port.WithHint(fmt.Sprintf("the upgrade stays, because %s may be converted by now", port.AndList(r.Converts)),
+		return phrases.WithHint(fmt.Sprintf("the upgrade stays, because %s may be converted by now", phrases.AndList(r.Converts)),
 			"mend the host as it is, or stop its services, restore that data from a dump or your own backup, and run golem rollback --upgrade")
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kinds/apt/migration"
 	"golem/reconcilers/port"
@@ -23,7 +24,7 @@ import (
 // openRollback loads the log of the upgrade to roll back. It returns an error if the rollback is unsafe or impossible.
 func (k *work) openRollback(w *port.World) (*restorer, error) {
 	if why := k.undone.Unwatched; why != "" {
-		return nil, port.WithHint("golem could not watch it: "+why, "have apt install the old versions; golem show "+port.UpgradeLineage+"@REV lists them")
+		return nil, phrases.WithHint("golem could not watch it: "+why, "have apt install the old versions; golem show "+port.UpgradeLineage+"@REV lists them")
 	}
 	name := state.UpgradeLog(k.undone.Number)
 	log, err := watch.Read(w.Logs(), name)
@@ -44,7 +45,7 @@ func (k *work) openRollback(w *port.World) (*restorer, error) {
 		}
 	}
 	if name := r.runningKernelPackage(); name != "" && !k.wish.Reboots {
-		return nil, port.WithHint(fmt.Sprintf("the host runs the kernel of %s, whose files would go", name), "add --reboot")
+		return nil, phrases.WithHint(fmt.Sprintf("the host runs the kernel of %s, whose files would go", name), "add --reboot")
 	}
 	return r, nil
 }
@@ -55,7 +56,7 @@ func (k *work) findRollback(ctx context.Context, w *port.World) (*restorer, erro
 	if err != nil {
 		return nil, err
 	}
-	overtaken := port.WithHint("another run has upgraded the host, or rolled that back", "run golem again, and read the new plan")
+	overtaken := phrases.WithHint("another run has upgraded the host, or rolled that back", "run golem again, and read the new plan")
 	if !slices.ContainsFunc(all, func(r Record) bool { return r.Number == k.wish.Number }) {
 		return nil, overtaken
 	}
@@ -68,7 +69,7 @@ func (k *work) findRollback(ctx context.Context, w *port.World) (*restorer, erro
 		k.undone = upgrade
 		for _, name := range slices.Sorted(maps.Keys(unconfigured)) {
 			if upgrade.Unconfigured[name] != unconfigured[name] {
-				return nil, port.WrapWithHint(halfDoneError([]string{name}), finishDpkgHint)
+				return nil, phrases.WrapWithHint(halfDoneError([]string{name}), finishDpkgHint)
 			}
 		}
 		switch r, err := k.openRollback(w); {
@@ -79,11 +80,11 @@ func (k *work) findRollback(ctx context.Context, w *port.World) (*restorer, erro
 		case len(r.back) > 0:
 			return r, nil
 		case k.wish.OnlyNewest && i > 0:
-			return nil, port.WithHint(nothing, "on the host itself, golem rollback --upgrade passes over it, and rolls back the one before")
+			return nil, phrases.WithHint(nothing, "on the host itself, golem rollback --upgrade passes over it, and rolls back the one before")
 		}
 		k.addMessage("The newer upgrade of %s stays: %s.", port.SomeNames(upgrade.Names()), nothing)
 	}
-	return nil, port.WithHint(nothing, "each is a boot loader that has to stay, or was changed since")
+	return nil, phrases.WithHint(nothing, "each is a boot loader that has to stay, or was changed since")
 }
 
 // planRollback plans the rollback of an upgrade: its packages, backups, service restarts and reboot.
@@ -103,7 +104,7 @@ func (k *work) planRollback(ctx context.Context, w *port.World) error {
 	}
 	k.addMessage("This rolls back the upgrade of %s. %s", time.Unix(k.undone.At, 0).UTC().Format("2006-01-02 15:04 UTC"), data)
 	if len(k.undone.Unconfigured) > 0 {
-		k.addMessage("Before that upgrade, dpkg had not set up %s. That state comes back.", port.AndList(slices.Sorted(maps.Keys(k.undone.Unconfigured))))
+		k.addMessage("Before that upgrade, dpkg had not set up %s. That state comes back.", phrases.AndList(slices.Sorted(maps.Keys(k.undone.Unconfigured))))
 	}
 	k.describeMovedOn(r)
 	for _, p := range r.Packages {

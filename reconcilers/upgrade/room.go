@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/dpkg"
@@ -83,8 +84,8 @@ func (k *work) checkRoom(h *host.Host) error {
 		}
 		d := disks[device]
 		if d.dirs, d.need = append(d.dirs, dir), d.need+needs[dir]; d.need > d.free {
-			text := fmt.Sprintf("no room for %s: it needs %s, and %s are free", port.AndList(d.dirs), port.BytesText(d.need), port.BytesText(d.free))
-			return port.WrapWithHint(&room.Error{Dir: dir, Size: d.need, Free: d.free, Text: text}, k.roomHint()+", or upgrade fewer packages at a time")
+			text := fmt.Sprintf("no room for %s: it needs %s, and %s are free", phrases.AndList(d.dirs), phrases.BytesText(d.need), phrases.BytesText(d.free))
+			return phrases.WrapWithHint(&room.Error{Dir: dir, Size: d.need, Free: d.free, Text: text}, k.roomHint()+", or upgrade fewer packages at a time")
 		}
 	}
 	return nil

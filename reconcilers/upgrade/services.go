@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kinds/apt/migration"
 	"golem/reconcilers/port"
@@ -48,7 +49,7 @@ func (k *work) sortServices(services []restart.Service) (restarts []port.UnitEff
 			e.Unit, e.Reason = "systemd", e.Reason+", and executes itself anew"
 		}
 		if len(s.Along) > 0 && s.Spared == "" {
-			e.Reason += "; systemd also restarts " + port.AndList(s.Along)
+			e.Reason += "; systemd also restarts " + phrases.AndList(s.Along)
 		}
 		if s.Spared != "" {
 			spared = append(spared, port.Remain{Name: s.Unit, Why: e.Reason + ", but " + s.Spared})
@@ -123,7 +124,7 @@ func (r *restorer) stopUnits(ctx context.Context) (_ bool, err error) {
 		return false, err
 	}
 	if err := systemd.Change(ctx, r.w, append([]string{"stop", "--"}, r.stopped...)...); err != nil {
-		return false, fmt.Errorf("stop %s: %w", port.AndList(r.stopped), err)
+		return false, fmt.Errorf("stop %s: %w", phrases.AndList(r.stopped), err)
 	}
 	return true, nil
 }

@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"slices"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/aptget"
@@ -20,7 +21,7 @@ func failedUpdate(h *host.Host) *aptget.SourcesError {
 }
 
 // errRPMHost wraps exec.ErrNotFound, like the error for a missing apt, so that golem status counts no failed upgrade.
-var errRPMHost = port.WrapWithHint(rpmHostError{}, "golem upgrade needs apt; run dnf upgrade yourself")
+var errRPMHost = phrases.WrapWithHint(rpmHostError{}, "golem upgrade needs apt; run dnf upgrade yourself")
 
 type rpmHostError struct{}
 
@@ -38,14 +39,14 @@ func updateLists(ctx context.Context, w *port.World, wish Wish) error {
 	}
 	*failedUpdate(w.Host) = aptget.SourcesError{}
 	err := plainApt(ctx, w).Update()
-	if err == nil || port.HintOf(err) != "" || ctx.Err() != nil {
+	if err == nil || phrases.HintOf(err) != "" || ctx.Err() != nil {
 		return err
 	}
 	if errors.Is(err, exec.ErrNotFound) {
-		return port.WrapWithHint(err, "golem upgrade needs apt; upgrade this system with its own package manager")
+		return phrases.WrapWithHint(err, "golem upgrade needs apt; upgrade this system with its own package manager")
 	}
 	some, isOfSources := errors.AsType[*aptget.SourcesError](err)
-	err = port.WrapWithHint(err, "nothing was changed; run it again once the mirror answers, or mend apt's sources")
+	err = phrases.WrapWithHint(err, "nothing was changed; run it again once the mirror answers, or mend apt's sources")
 	if !isOfSources || wish.Full {
 		return err
 	}

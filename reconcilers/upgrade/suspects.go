@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 	"golem/reconcilers/system/configtest"
 	"golem/reconcilers/system/dpkg"
 	"golem/reconcilers/system/restart"
@@ -81,7 +81,7 @@ func (r *Record) blameApt(h *host.Host, failure error, timeout time.Duration) er
 		}
 	}
 	if timeout != 0 {
-		return port.WrapWithHint(blamed, timeoutHint)
+		return phrases.WrapWithHint(blamed, timeoutHint)
 	}
 	return blamed
 }

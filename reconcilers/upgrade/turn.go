@@ -11,6 +11,7 @@ import (
 	"path"
 	"slices"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/aptget"
@@ -32,7 +33,7 @@ func (k *work) planUpgrade(ctx context.Context, w *port.World) error {
 	k.call, k.record = c.call, Record{Native: c.db.Native, Packages: c.packages, Unconfigured: c.unconfigured, Settings: k.wish.Settings}
 	var others int
 	if k.turn.Upgrade.KeptBack, others = c.keptBack(); others > 0 {
-		k.addMessage("Without --security, golem upgrade has newer versions for %s.", port.Counted(others, "more package"))
+		k.addMessage("Without --security, golem upgrade has newer versions for %s.", phrases.Counted(others, "more package"))
 	}
 	switch {
 	case len(c.FailedSources) > 0:
@@ -89,7 +90,7 @@ func (k *work) planLeftOut(c *chooser) error {
 		if len(c.packages) == 0 {
 			return failure
 		}
-		k.turn.Upgrade.LeftOut = append(k.turn.Upgrade.LeftOut, fmt.Sprintf("%v; %s.", failure, port.HintOf(failure)))
+		k.turn.Upgrade.LeftOut = append(k.turn.Upgrade.LeftOut, fmt.Sprintf("%v; %s.", failure, phrases.HintOf(failure)))
 	}
 	for _, refusal := range c.refusals {
 		switch {
@@ -98,14 +99,14 @@ func (k *work) planLeftOut(c *chooser) error {
 		case c.OverridesBlocks:
 			k.addMessage("%v.", refusal)
 		default:
-			k.turn.Upgrade.LeftOut = append(k.turn.Upgrade.LeftOut, fmt.Sprintf("%v; %s.", refusal, port.HintOf(refusal)))
+			k.turn.Upgrade.LeftOut = append(k.turn.Upgrade.LeftOut, fmt.Sprintf("%v; %s.", refusal, phrases.HintOf(refusal)))
 		}
 	}
 	if names := slices.Sorted(maps.Keys(c.unconfigured)); len(names) > 0 {
 		if len(c.packages) == 0 {
-			return port.WrapWithHint(halfDoneError(names), finishDpkgHint)
+			return phrases.WrapWithHint(halfDoneError(names), finishDpkgHint)
 		}
-		k.addMessage("dpkg has not set up %s. apt tries that again.", port.AndList(names))
+		k.addMessage("dpkg has not set up %s. apt tries that again.", phrases.AndList(names))
 	}
 	return nil
 }

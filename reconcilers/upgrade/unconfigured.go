@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/aptget"
@@ -37,7 +38,7 @@ func readPackages(ctx context.Context, h *host.Host) (db *dpkg.Database, unconfi
 		}
 	}
 	if len(unconfigured) < len(unfinished) || dpkg.HasUpdates(h) {
-		return nil, nil, port.WrapWithHint(halfDoneError(unfinished), finishDpkgHint)
+		return nil, nil, phrases.WrapWithHint(halfDoneError(unfinished), finishDpkgHint)
 	}
 	return asInstalled(db, unconfigured), unconfigured, nil
 }

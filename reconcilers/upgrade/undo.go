@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kinds/apt/migration"
 	"golem/reconcilers/port"
@@ -22,10 +23,10 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 	if err == nil {
 		err = finishKernelPurge(context.WithoutCancel(ctx), w, s)
 	}
-	if err == nil || port.HintOf(err) != "" {
+	if err == nil || phrases.HintOf(err) != "" {
 		return err
 	}
-	return port.WrapWithHint(err, "dpkg may have work left; mend the cause, then run golem recover")
+	return phrases.WrapWithHint(err, "dpkg may have work left; mend the cause, then run golem recover")
 }
 
 func undo(ctx context.Context, w *port.World, store port.Store, s *state.Step) error {
@@ -105,7 +106,7 @@ func (r *restorer) checkUnconverted(s *state.Step) error {
 		is := r.db.State(p.Name)
 		isSetUp := is.Version == p.To && (is.Installed() || strings.HasPrefix(is.Status, "triggers-"))
 		if isSetUp && r.riskOf(r.w, r.db, p) != nil {
-			return port.WithHint(r.WhyItStays().Error(), "to keep the new versions, run dpkg --configure -a, then golem state forget "+s.Resource+
+			return phrases.WithHint(r.WhyItStays().Error(), "to keep the new versions, run dpkg --configure -a, then golem state forget "+s.Resource+
 				"; or run golem rollback --upgrade, and restore that data from your own backup")
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"slices"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/aptget"
 	"golem/reconcilers/system/dpkg"
@@ -47,7 +48,7 @@ type Waiting struct {
 // CountWaiting counts the pending upgrades, without updating apt's lists.
 func CountWaiting(ctx context.Context, w *port.World, blocks []Block) (waiting Waiting, err error) {
 	if !plainApt(ctx, w).HasLists() {
-		return waiting, port.WithHint("apt has no lists", "golem upgrade")
+		return waiting, phrases.WithHint("apt has no lists", "golem upgrade")
 	}
 	c, err := choose(ctx, w, Wish{Blocks: blocks})
 	if err != nil {

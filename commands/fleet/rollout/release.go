@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"golem/apply"
+	"golem/apply/revisions"
 )
 
 // This file lets a rollback undo one run in all scrolls of a host (ADR 0236).
@@ -13,17 +13,17 @@ import (
 type History struct {
 	Host   string
 	Scroll string
-	Past   *apply.PastRuns // nil if the host was not reached
+	Past   *revisions.PastRuns // nil if the host was not reached
 }
 
 // SplitHistory returns a History for each scroll in a host's journal, in the order of a rollback. listed has the names in the
 // inventory's order. The journal's other scrolls come first, since they may need the listed ones.
-func SplitHistory(host string, past *apply.PastRuns, listed []string) (all []History) {
+func SplitHistory(host string, past *revisions.PastRuns, listed []string) (all []History) {
 	for _, run := range slices.Concat(past.Newest, past.Undoable) {
 		if slices.ContainsFunc(all, func(h History) bool { return h.Scroll == run.Lineage }) {
 			continue
 		}
-		isOther := func(other apply.PastRun) bool { return other.Lineage != run.Lineage }
+		isOther := func(other revisions.PastRun) bool { return other.Lineage != run.Lineage }
 		own := *past
 		own.Undoable, own.OfCommit = slices.DeleteFunc(slices.Clone(past.Undoable), isOther), slices.DeleteFunc(slices.Clone(past.OfCommit), isOther)
 		all = append(all, History{Host: host, Scroll: run.Lineage, Past: &own})
@@ -40,7 +40,7 @@ func SplitHistory(host string, past *apply.PastRuns, listed []string) (all []His
 
 // ChooseRelease is like selection.Choose, with results by the index of the history. The release is whole: with one scroll of a
 // host, it has each other scroll that the same run has changed there, and that scroll's release on the other hosts.
-func ChooseRelease(selection apply.Selection, all []History, isAncestor func(older, newer string) bool) (apply.Rollback, error) {
+func ChooseRelease(selection revisions.Selection, all []History, isAncestor func(older, newer string) bool) (revisions.Rollback, error) {
 	s := releaseSearch{all: all, isAncestor: isAncestor}
 	choice, err := selection.Choose(s.pastsOf(func(History) bool { return true }), isAncestor)
 	if err != nil || choice.Release == nil || selection.Commit != "" {
@@ -57,13 +57,13 @@ func ChooseRelease(selection apply.Selection, all []History, isAncestor func(old
 // A releaseSearch adds the missing scrolls to a chosen release.
 type releaseSearch struct {
 	all        []History
-	chosen     []*apply.PastRun
+	chosen     []*revisions.PastRun
 	isAncestor func(older, newer string) bool
 }
 
 // pastsOf returns the past runs of the wanted histories, and nil for the others.
-func (s releaseSearch) pastsOf(isWanted func(History) bool) []*apply.PastRuns {
-	pasts := make([]*apply.PastRuns, len(s.all))
+func (s releaseSearch) pastsOf(isWanted func(History) bool) []*revisions.PastRuns {
+	pasts := make([]*revisions.PastRuns, len(s.all))
 	for i, h := range s.all {
 		if isWanted(h) {
 			pasts[i] = h.Past
@@ -84,7 +84,7 @@ func (s releaseSearch) addSiblings() (hasGrown bool) {
 		if s.chosen[i] != nil || h.Scroll == "" {
 			continue
 		}
-		own := cmp.Or(apply.ChooseRollback([]*apply.PastRuns{h.Past}, nil).Release...)
+		own := cmp.Or(revisions.ChooseRollback([]*revisions.PastRuns{h.Past}, nil).Release...)
 		if own != nil && chosenRuns[[2]string{h.Host, own.Origin.Run}] {
 			s.chosen[i], hasGrown = own, true
 		}
@@ -100,7 +100,7 @@ func (s releaseSearch) addPeers() (hasGrown bool) {
 			continue
 		}
 		isSearched[h.Scroll] = true
-		peers := apply.ChooseRollback(s.pastsOf(func(other History) bool { return other.Scroll == h.Scroll }), s.isAncestor).Release
+		peers := revisions.ChooseRollback(s.pastsOf(func(other History) bool { return other.Scroll == h.Scroll }), s.isAncestor).Release
 		if peers == nil || peers[i] == nil {
 			continue
 		}

@@ -6,15 +6,15 @@ import (
 	"testing"
 	"time"
 
-	"golem/apply"
+	"golem/apply/revisions"
 	"golem/state"
 )
 
 // pastOf returns a host's past from releases like "common 2 b": the scroll, the run's number and the commit, newest first.
-func pastOf(releases ...string) *apply.PastRuns {
-	past := &apply.PastRuns{}
+func pastOf(releases ...string) *revisions.PastRuns {
+	past := &revisions.PastRuns{}
 	for _, text := range releases {
-		run := apply.PastRun{Changed: true}
+		run := revisions.PastRun{Changed: true}
 		fmt.Sscan(text, &run.Lineage, &run.Revision, &run.Commit)
 		run.Origin, run.Started = state.Origin{Run: fmt.Sprint("run", run.Revision)}, time.Unix(int64(run.Revision), 0)
 		past.Undoable = append(past.Undoable, run)
@@ -24,7 +24,7 @@ func pastOf(releases ...string) *apply.PastRuns {
 
 func TestARollbackUndoesOneRunInAllScrollsOfAHostLastFirst(t *testing.T) {
 	listed := []string{"common", "role", "app"}
-	for want, pasts := range map[string][]*apply.PastRuns{
+	for want, pasts := range map[string][]*revisions.PastRuns{
 		"0/app 0/common": {pastOf("app 2 b", "app 1 a", "common 2 b", "common 1 a", "role 1 a")},
 		"0/unlisted":     {pastOf("app 1 a", "common 1 a", "unlisted 2 b")},
 		"0/app 0/common 1/app 1/common": { // a canary got the commit in a run of its own
@@ -36,7 +36,7 @@ func TestARollbackUndoesOneRunInAllScrollsOfAHostLastFirst(t *testing.T) {
 		for i, past := range pasts {
 			all = append(all, SplitHistory(fmt.Sprint(i), past, listed)...)
 		}
-		choice, err := ChooseRelease(apply.Selection{}, all, nil)
+		choice, err := ChooseRelease(revisions.Selection{}, all, nil)
 		var got []string
 		for i, run := range choice.Release {
 			if run != nil {

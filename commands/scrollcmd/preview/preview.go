@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -34,7 +35,7 @@ func NewDir(path string) (*Dir, error) {
 		err = errors.New("it is not empty")
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, port.WrapWithHint(d.errorAt("", err), "give --out a new or empty directory")
+		return nil, phrases.WrapWithHint(d.errorAt("", err), "give --out a new or empty directory")
 	}
 	return d, nil
 }
@@ -50,7 +51,7 @@ func (d *Dir) errorAt(name string, err error) error {
 func (d *Dir) Add(hostName string, p *scrolls.Preview) error {
 	name := strings.ReplaceAll(hostName, "/", "%2F") // --on also takes addresses
 	if strings.Trim(name, ".") == "" {
-		return port.WithHint(fmt.Sprintf("write the files of %q: no directory can have that name", hostName), "give the host another name")
+		return phrases.WithHint(fmt.Sprintf("write the files of %q: no directory can have that name", hostName), "give the host another name")
 	}
 	var list strings.Builder
 	for _, note := range p.Notes {
@@ -86,7 +87,7 @@ func (d *Dir) Add(hostName string, p *scrolls.Preview) error {
 // masked returns a file with placeholders for its sensitive and unknown parts, its private keys, and its URLs' passwords.
 func masked(p *scrolls.Preview, node host.Node) (_ host.Node, err error) {
 	if node.Local != "" && node.Size > maxSearched {
-		node.Local, node.Data = "", fmt.Appendf(nil, "(%s with the SHA-256 %s)\n", port.BytesText(node.Size), node.Hash)
+		node.Local, node.Data = "", fmt.Appendf(nil, "(%s with the SHA-256 %s)\n", phrases.BytesText(node.Size), node.Hash)
 	}
 	if node.Local != "" {
 		node.Data, err = os.ReadFile(node.Local)
@@ -109,7 +110,7 @@ func (d *Dir) addFile(hostName, file string, node host.Node) error {
 	}
 	// The load does not check the path of a glyph with unknown arguments.
 	if problems := host.CheckPath("path", file); len(problems) > 0 {
-		return port.WithHint(fmt.Sprintf("write the file %q: %s", file, strings.ToLower(problems[0].Summary)), plan.Printable(problems[0].Detail))
+		return phrases.WithHint(fmt.Sprintf("write the file %q: %s", file, strings.ToLower(problems[0].Summary)), plan.Printable(problems[0].Detail))
 	}
 	// Two declarations differ if only one is sensitive, or if an unknown value decides between them.
 	if other, ok := d.files[hostName+file]; ok && other.Hash != node.Hash {
@@ -125,7 +126,7 @@ func (d *Dir) Write() (int, error) {
 	for _, name := range names {
 		for parent := path.Dir(name); parent != "."; parent = path.Dir(parent) {
 			if _, isFile := d.files[parent]; isFile {
-				return 0, port.WrapWithHint(d.errorAt(name, fmt.Errorf("%q is a file, too", parent)), "rename one of the two")
+				return 0, phrases.WrapWithHint(d.errorAt(name, fmt.Errorf("%q is a file, too", parent)), "rename one of the two")
 			}
 		}
 	}

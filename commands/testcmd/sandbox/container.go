@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"golem/internal/pattern"
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 )
 
 // OfflineAddress and OfflineInterface stand in for a server's address and interface, in a container without a network.
@@ -115,7 +115,7 @@ func (c *Container) Boot(ctx context.Context, id Identity) error {
 		c.failedAtBoot, err = c.start(ctx)
 	}
 	if err != nil {
-		return port.WrapWithHint(fmt.Errorf("boot the container: %w", err), c.bootHint(err))
+		return phrases.WrapWithHint(fmt.Errorf("boot the container: %w", err), c.bootHint(err))
 	}
 	return nil
 }

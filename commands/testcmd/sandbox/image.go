@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 )
 
 // DefaultImage is Debian's official image.
@@ -35,7 +35,7 @@ func (c *Container) PrepareImage(ctx context.Context, base string) (isNew bool, 
 	}
 	// This helper gets no userFlags, because podman 4 would commit its files with the mapped ids.
 	if _, err := c.runHelper(ctx, id, "-ec", imageScript); err != nil {
-		return false, port.WrapWithHint(fmt.Errorf("install systemd in %s: %w", base, err),
+		return false, phrases.WrapWithHint(fmt.Errorf("install systemd in %s: %w", base, err),
 			"the image must be a Debian or Ubuntu, and this machine must reach its mirror")
 	}
 	commit := []string{"commit", "--quiet"}
@@ -65,7 +65,7 @@ func (p *Podman) findImage(ctx context.Context, name string) (string, error) {
 			return id, nil
 		}
 	}
-	return "", port.WrapWithHint(fmt.Errorf("find the image %s: %w", name, err), hint)
+	return "", phrases.WrapWithHint(fmt.Errorf("find the image %s: %w", name, err), hint)
 }
 
 func (c *Container) helperName() string { return c.Name + helperSuffix }

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 )
 
 const (
@@ -36,7 +36,7 @@ func (p *Podman) newLease(ctx context.Context) (lease, error) {
 		err = os.MkdirAll(all, 0o700)
 	}
 	if err != nil {
-		return lease{}, port.WrapWithHint(fmt.Errorf("create golem's cache: %w", err), "set XDG_CACHE_HOME to a directory that you may write to")
+		return lease{}, phrases.WrapWithHint(fmt.Errorf("create golem's cache: %w", err), "set XDG_CACHE_HOME to a directory that you may write to")
 	}
 	// This lock keeps other tests from seeing the new directory before it is locked.
 	parent, err := lockDir(all, unix.LOCK_EX)

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 )
 
 // packagesDir is the mount point of the volume with the downloaded packages.
@@ -65,7 +65,7 @@ func (c *Container) ProvidePackages(ctx context.Context, requests []Request) (or
 		case len(missing) == 0:
 			origin = "from the cache, since the mirror is out of reach"
 		default:
-			return "", port.WrapWithHint(fmt.Errorf("download packages: %w", err), "this machine must reach the image's mirror once; http_proxy is passed on")
+			return "", phrases.WrapWithHint(fmt.Errorf("download packages: %w", err), "this machine must reach the image's mirror once; http_proxy is passed on")
 		}
 	}
 	if _, err := c.shell(ctx, sourcesScript, packagesDir, strconv.FormatBool(c.hasNetwork)); err != nil {

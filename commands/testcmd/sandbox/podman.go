@@ -23,8 +23,8 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 )
 
 // podmanTimeout limits one call of podman, which may download an image or packages.
@@ -58,18 +58,18 @@ func Open(ctx context.Context, local *host.Host) (*Podman, error) {
 	out, err := p.run(ctx, "info", "--format", "json")
 	switch {
 	case errors.Is(err, exec.ErrNotFound):
-		return nil, port.WithHint("find podman: it is not installed", "sudo apt-get install podman uidmap slirp4netns")
+		return nil, phrases.WithHint("find podman: it is not installed", "sudo apt-get install podman uidmap slirp4netns")
 	case err != nil && strings.Contains(err.Error(), "newuidmap"):
-		return nil, port.WrapWithHint(fmt.Errorf("start podman: %w", err), "sudo apt-get install uidmap; if it is installed, check your ranges in /etc/subuid and /etc/subgid")
+		return nil, phrases.WrapWithHint(fmt.Errorf("start podman: %w", err), "sudo apt-get install uidmap; if it is installed, check your ranges in /etc/subuid and /etc/subgid")
 	case err != nil:
-		return nil, port.WrapWithHint(fmt.Errorf("start podman: %w", err), "run podman info, and mend the problem that it names")
+		return nil, phrases.WrapWithHint(fmt.Errorf("start podman: %w", err), "run podman info, and mend the problem that it names")
 	}
 	var info podmanInfo
 	if err := json.Unmarshal([]byte(out), &info); err != nil {
 		return nil, fmt.Errorf("read the output of podman info: %w", err)
 	}
 	if version := info.Version.Version; isTooOld(version) {
-		return nil, port.WithHint("start podman: its version is "+version+", and golem test needs 4 or later",
+		return nil, phrases.WithHint("start podman: its version is "+version+", and golem test needs 4 or later",
 			"run the test on a machine with Debian 12 or later")
 	}
 	if !info.Host.Security.Rootless {
@@ -99,7 +99,7 @@ func noRangeError() error {
 	if u, err := user.Current(); err == nil {
 		name = u.Username
 	}
-	return port.WithHint("start podman: "+name+" has no range of 65536 user ids in /etc/subuid and /etc/subgid",
+	return phrases.WithHint("start podman: "+name+" has no range of 65536 user ids in /etc/subuid and /etc/subgid",
 		"add a range that nobody else has there: sudo usermod --add-subuids 1000000-1065535 --add-subgids 1000000-1065535 "+name+" && podman system migrate")
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/kinds/database"
 	"golem/reconcilers/port"
 )
@@ -116,7 +117,7 @@ func (l *Log) Accept(name string) (sentences []string) {
 		it.AcceptedTables, it.Changed = append(it.AcceptedTables, it.Changed...), nil
 	}
 	if len(it.NotRestored) > 0 {
-		sentences = append(sentences, fmt.Sprintf("The status no longer fails for %s that the restore of %s left out.", port.Counted(len(it.NotRestored), "object"), name))
+		sentences = append(sentences, fmt.Sprintf("The status no longer fails for %s that the restore of %s left out.", phrases.Counted(len(it.NotRestored), "object"), name))
 		it.NotRestored = nil
 	}
 	if it.hasFailedVerification() {
@@ -161,10 +162,10 @@ func (v *Verification) note(isRunning bool) Note {
 	}
 	var sentences []string
 	if len(v.Whole) > 0 {
-		sentences = append(sentences, "Verified: "+port.AndList(v.Whole)+".")
+		sentences = append(sentences, "Verified: "+phrases.AndList(v.Whole)+".")
 	}
 	if len(v.Failed) > 0 {
-		sentences = append(sentences, "Not whole: "+port.AndList(v.Failed)+".")
+		sentences = append(sentences, "Not whole: "+phrases.AndList(v.Failed)+".")
 	}
 	sentences = append(sentences, v.Untried...)
 	if len(sentences) == 0 {

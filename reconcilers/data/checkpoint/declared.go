@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/data/files"
-	"golem/reconcilers/port"
 	"golem/reconcilers/port/claims"
 	"golem/reconcilers/undo/changeset"
 )
@@ -82,7 +82,7 @@ func (l locator) leadsTo(name, file string) bool {
 
 // describeLacking returns the report's sentence on the files of spareDeclared.
 func describeLacking(lacking []string) string {
-	return "This data stays as it is, and may be migrated, because the checkpoint lacks it: " + port.AndList(lacking) + "."
+	return "This data stays as it is, and may be migrated, because the checkpoint lacks it: " + phrases.AndList(lacking) + "."
 }
 
 // skipperOf returns a function that reports whether a path is at or below a path in a Part.Except.

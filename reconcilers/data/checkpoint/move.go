@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"golem/internal/lists"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
@@ -109,7 +110,7 @@ func (s Store) Prepare(ctx context.Context, m *Move) error {
 		m.Displaced = append(m.Displaced, &kept)
 	}
 	if err := s.checkRoomForMove(m, needed); err != nil {
-		return port.WrapWithHint(err, "free some room there; golem backups list shows the checkpoints")
+		return phrases.WrapWithHint(err, "free some room there; golem backups list shows the checkpoints")
 	}
 	return s.refuseOtherWriters(ctx, m)
 }
@@ -122,13 +123,13 @@ func (l locator) surveyPresent(ctx context.Context, source *Checkpoint, i int, p
 		return nil, err
 	}
 	if !hasCopy && present.Bytes != absent {
-		return nil, port.WithHint(fmt.Sprintf("the checkpoint %s has lost %s", source.ID, copyOf(source, i)), "mount its disk, or choose another one from golem backups list")
+		return nil, phrases.WithHint(fmt.Sprintf("the checkpoint %s has lost %s", source.ID, copyOf(source, i)), "mount its disk, or choose another one from golem backups list")
 	}
 	l.place(present)
 	if present.Database != "" {
 		present.Bytes, err = l.Databases.Size(ctx, present.Database)
 		if err == nil && present.Bytes == absent {
-			return nil, port.WithHint(fmt.Sprintf("there is no %s on this host", present.Database), "golem apply creates it")
+			return nil, phrases.WithHint(fmt.Sprintf("there is no %s on this host", present.Database), "golem apply creates it")
 		}
 		return nil, err
 	}

@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/data/files"
 	"golem/reconcilers/host/selinux"
-	"golem/reconcilers/port"
 	"golem/reconcilers/port/claims"
 )
 
@@ -59,9 +59,9 @@ func (l locator) checkTarget(file string) error {
 	case err != nil:
 		return err
 	case resolved != file:
-		return port.WithHint(fmt.Sprintf("%s now leads to %s", file, resolved), "move the data to its earlier place, or mount it there")
+		return phrases.WithHint(fmt.Sprintf("%s now leads to %s", file, resolved), "move the data to its earlier place, or mount it there")
 	case !l.stat(path.Dir(file)).IsDir():
-		return port.WithHint(fmt.Sprintf("the directory %s is gone", path.Dir(file)), "golem apply creates a missing volume, and docker volume create an anonymous one by its name")
+		return phrases.WithHint(fmt.Sprintf("the directory %s is gone", path.Dir(file)), "golem apply creates a missing volume, and docker volume create an anonymous one by its name")
 	}
 	return nil
 }

@@ -13,10 +13,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/internal/pattern"
+	"golem/internal/phrases"
 	"golem/reconcilers/data/files"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/proc"
-	"golem/reconcilers/port"
 	"golem/reconcilers/system/stopped"
 	"golem/reconcilers/system/systemd"
 )
@@ -121,7 +121,7 @@ func (s Store) refuseOtherWriters(ctx context.Context, m *Move) error {
 	return m.eachPath(func(t transfer) error {
 		writers, err := open.writersBelow(ctx, s.Host, t.present.Path, skipperOf(t.present.Except))
 		if len(writers) > 0 {
-			return port.WithHint(strings.Join(writers, "; "),
+			return phrases.WithHint(strings.Join(writers, "; "),
 				"golem does not stop that program, and its writes would miss the restored data; stop it, and roll back again")
 		}
 		return err

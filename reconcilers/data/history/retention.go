@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 )
 
 // The limits of the extra checkpoints: their age, their share of a disk, and the share of that disk that must be free.
@@ -143,5 +143,5 @@ func Describe(c *Checkpoint) string {
 	for _, item := range c.Data() {
 		size += max(0, item.Bytes)
 	}
-	return fmt.Sprintf("%s of %s, from before %s@%d (%s)", c.ID, c.Key, c.Scroll, c.Revision, port.BytesText(size))
+	return fmt.Sprintf("%s of %s, from before %s@%d (%s)", c.ID, c.Key, c.Scroll, c.Revision, phrases.BytesText(size))
 }

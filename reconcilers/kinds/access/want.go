@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kit/place"
 	"golem/reconcilers/port"
@@ -148,7 +149,7 @@ func grantText(args arguments) string {
 func onText(args arguments, n int) string {
 	text := ""
 	if args.recursive {
-		text = " on it and all beneath (" + port.Counted(n, "path") + ")"
+		text = " on it and all beneath (" + phrases.Counted(n, "path") + ")"
 	}
 	if args.isDefault {
 		text += ", and on what is made there later"

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"golem/internal/pattern"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kinds/apt/txn"
 	"golem/reconcilers/port"
@@ -175,5 +176,5 @@ func (v view) listsFailure() error {
 // noPackage returns the error for a package that is still in no archive after the changes that might have provided it.
 func (t *turn) noPackage() error {
 	return &port.AttrError{Attr: "name", Summary: "Package is not available", Err: host.ErrText(
-		"no archive has the package " + t.Resource + ", and " + port.AndList(t.deferred.Keys()) + " does not bring it. See that it is spelled right")}
+		"no archive has the package " + t.Resource + ", and " + phrases.AndList(t.deferred.Keys()) + " does not bring it. See that it is spelled right")}
 }

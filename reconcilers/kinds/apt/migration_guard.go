@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kinds/apt/migration"
 	"golem/reconcilers/kinds/apt/txn"
@@ -103,7 +104,7 @@ func (u *update) keep(e txn.Effect, others []*state.Step, why string) map[*state
 		reasons[s] = fmt.Errorf("%s stays at %s, because %s", e.Resource, e.To.Version, why)
 		risk := u.anyRiskOf(e)
 		if !risk.HasCheckpoint { // the engine knows the command that restores a checkpoint
-			reasons[s] = port.WrapWithHint(reasons[s], "mend the host as it is, or "+risk.WayBack(u.w, "golem rollback"))
+			reasons[s] = phrases.WrapWithHint(reasons[s], "mend the host as it is, or "+risk.WayBack(u.w, "golem rollback"))
 		}
 	}
 	return reasons
@@ -139,7 +140,7 @@ func (u *update) redoIfNeeded() map[*state.Step]error {
 		return nil // the comparison after the run reports a service that is down
 	}
 	e := u.effects[slices.IndexFunc(u.effects, func(e txn.Effect) bool { return slices.Contains(e.Services, down[0]) })]
-	why := fmt.Sprintf("%s does not run in %s any more, so its data may be migrated", port.AndList(down), e.From.Version)
+	why := fmt.Sprintf("%s does not run in %s any more, so its data may be migrated", phrases.AndList(down), e.From.Version)
 	if err := u.installAgain(down); err != nil {
 		s := u.steps[0]
 		s.NotRestored, s.Stays = true, port.JoinReasons(s.Stays, why, "golem cannot install the new version again: "+err.Error())

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/reconcilers/testkit/applytest"
 	"golem/reconcilers/testkit/fake"
 	"golem/scrolls"
@@ -38,7 +39,7 @@ func destroy(t *testing.T, h *applytest.PkgHost) string {
 }
 
 func rollBack(t applytest.Tester, h *applytest.PkgHost) string {
-	report, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &apply.Back{}}, nil)
+	report, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &revisions.Back{}}, nil)
 	if err != nil || report.Partial() {
 		t.Fatalf("rollback: %v %+v", err, applytest.Failures(report))
 	}
@@ -318,12 +319,12 @@ func TestRollingBackAPackageRemovalRestoresItsFilesAccountsAndData(t *testing.T)
 		h, before := used(t)
 		gone := h.Print(t)
 		h.Machine.Deny = "no"
-		if report, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &apply.Back{}}, nil); err != nil || !report.Partial() {
+		if report, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &revisions.Back{}}, nil); err != nil || !report.Partial() {
 			t.Fatalf("the rollback did not fail in its leaf: %v", err)
 		}
 		wantSame(t, h, gone)
 		h.Machine.Deny = ""
-		if _, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &apply.Back{To: 1}}, nil); err != nil {
+		if _, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &revisions.Back{To: 1}}, nil); err != nil {
 			t.Fatal(err)
 		}
 		wantSame(t, h, before)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/aptget"
 )
@@ -75,7 +76,7 @@ func (b *batch) keepVersion(t *turn, blockers []string, said string) {
 		t.effect = port.EffectForget
 	}
 	if len(blockers) == 0 && len(b.avoided) > 0 && len(t.remaining()) == 0 {
-		t.reason = fmt.Sprintf("it was there before golem; version %s comes back when %s is no longer declared absent", found, port.AndList(b.avoided))
+		t.reason = fmt.Sprintf("it was there before golem; version %s comes back when %s is no longer declared absent", found, phrases.AndList(b.avoided))
 		t.becomes = &byProduct{trace: t.record.trace, Found: *t.record.found}
 		t.becomes.Left = t.want
 		for _, needed := range b.avoided {

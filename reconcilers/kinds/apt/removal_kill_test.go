@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/e2e/steady"
 	"golem/reconcilers/testkit/applytest"
 	"golem/reconcilers/testkit/fake"
@@ -14,7 +15,7 @@ import (
 // keys, accounts and data.
 func TestAKilledRemovalOrRollbackLosesNothing(t *testing.T) {
 	t.Parallel()
-	back := apply.Options{Lineage: "run", Back: &apply.Back{To: 1}}
+	back := apply.Options{Lineage: "run", Back: &revisions.Back{To: 1}}
 	for name, killed := range map[string]apply.Options{"removal": {Lineage: "run", Destroy: true}, "rollback": back} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

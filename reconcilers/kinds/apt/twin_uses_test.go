@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/e2e/steady"
 	"golem/e2e/steady/lives"
 	"golem/reconcilers"
@@ -92,7 +93,7 @@ func (h usedHost) Golem(command, scroll, text string, fails bool) string {
 	case "apply":
 		o.Scroll = h.load(scroll, text)
 	case "rollback":
-		o.Back = &apply.Back{}
+		o.Back = &revisions.Back{}
 	case "upgrade":
 		o = applytest.Upgrade()
 	case "rollback --upgrade":

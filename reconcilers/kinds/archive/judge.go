@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kit/fetch"
 	"golem/reconcilers/kit/place"
@@ -163,7 +164,7 @@ func (s *summary) brief() string {
 	if s.dirs > 0 {
 		text += " and " + number(s.dirs, "directory", "directories")
 	}
-	return text + ", " + port.BytesText(s.size)
+	return text + ", " + phrases.BytesText(s.size)
 }
 
 // judgeDeclared adds the plan entry for a declared archive. old is the applied version that it replaces, or nil.

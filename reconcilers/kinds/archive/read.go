@@ -17,9 +17,9 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/ulikunitz/xz"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/replace"
-	"golem/reconcilers/port"
 )
 
 // An Archive gives access to the bytes of a tar or zip file.
@@ -57,7 +57,7 @@ type walker interface {
 type boundError struct{ most int64 }
 
 func (e *boundError) Error() string {
-	return fmt.Sprintf("it unpacks to more than %s, which its own size does not account for", port.BytesText(e.most))
+	return fmt.Sprintf("it unpacks to more than %s, which its own size does not account for", phrases.BytesText(e.most))
 }
 
 // A bounded is a reader that fails after a maximum number of bytes, or when its context is done.
@@ -144,7 +144,7 @@ func checkWindow(head []byte) error {
 		return nil // the decoder reports unknown filters itself
 	}
 	if bits := block[at+2]; bits > 32 { // the dictionary has 2^(bits/2+12) bytes, so a value of 32 means 256 MiB
-		return fmt.Errorf("it asks for more than %s of memory", port.BytesText(maxWindow))
+		return fmt.Errorf("it asks for more than %s of memory", phrases.BytesText(maxWindow))
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/reconcilers/testkit/applytest"
 	"golem/scrolls"
 	"golem/state"
@@ -105,7 +106,7 @@ func TestAnUndoAndARollbackRestoreTheTimesOfAnArchive(t *testing.T) {
 		t.Fatalf("the run with a failing check ends with %v", err)
 	}
 	wantBack(3)
-	back := apply.Options{Lineage: "run", Back: &apply.Back{To: 1}, Run: state.Run{Command: state.CommandRollback}}
+	back := apply.Options{Lineage: "run", Back: &revisions.Back{To: 1}, Run: state.Run{Command: state.CommandRollback}}
 	if report, err := h.ApplyAs(context.Background(), back, nil); err != nil || report.Partial() {
 		t.Fatalf("the rollback fails: %v %+v", err, applytest.Failures(report))
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/pathclass"
 	"golem/reconcilers/port"
@@ -50,7 +51,7 @@ func changedText(out *capture.Outcome, live bool) string {
 		{gone, "removes", "path"},
 	} {
 		if part.n > 0 {
-			parts = append(parts, part.does+" "+port.Counted(part.n, part.noun))
+			parts = append(parts, part.does+" "+phrases.Counted(part.n, part.noun))
 		}
 	}
 	if len(parts) == 0 && live {
@@ -58,12 +59,12 @@ func changedText(out *capture.Outcome, live bool) string {
 	} else if len(parts) == 0 {
 		parts = []string{"changes no file"}
 	}
-	text := port.AndList(parts)
+	text := phrases.AndList(parts)
 	if out.Failed != "" {
 		text = "it FAILED (" + out.Failed + "), and " + text
 	}
 	if out.Outside > 0 {
-		text += fmt.Sprintf("; %s outside its directories will not be kept", port.Counted(out.Outside, "change"))
+		text += fmt.Sprintf("; %s outside its directories will not be kept", phrases.Counted(out.Outside, "change"))
 	}
 	if len(out.Ended) > 0 && live {
 		text += "; it left running: " + port.SomeNames(slices.Clone(out.Ended))
@@ -191,13 +192,13 @@ func (l *lister) writeHead(b *strings.Builder, acts bool) {
 // writeFoot writes the counts of unlisted changes, and the changes that golem does not apply or cannot undo.
 func (l *lister) writeFoot(b *strings.Builder) {
 	if l.scripted > 0 {
-		fmt.Fprintf(b, "  %s by packages' scripts (--verbose lists them)\n", port.Counted(l.scripted, "routine change"))
+		fmt.Fprintf(b, "  %s by packages' scripts (--verbose lists them)\n", phrases.Counted(l.scripted, "routine change"))
 	}
 	if l.alike > 0 {
-		fmt.Fprintf(b, "  %s written again with the same content\n", port.Counted(l.alike, "file"))
+		fmt.Fprintf(b, "  %s written again with the same content\n", phrases.Counted(l.alike, "file"))
 	}
 	if l.passing > 0 {
-		fmt.Fprintf(b, "  %s in caches, logs and temporary directories\n", port.Counted(l.passing, "file"))
+		fmt.Fprintf(b, "  %s in caches, logs and temporary directories\n", phrases.Counted(l.passing, "file"))
 	}
 	if len(l.out.Transient) > 0 {
 		fmt.Fprintf(b, "  not put in place: %s\n", port.SomeNames(slices.Clone(l.out.Transient)))
@@ -242,7 +243,7 @@ func (l *lister) add(i int, why string) (err error) {
 	case p.Made() && l.onlyPaths:
 		e.line = fmt.Sprintf("+ %s%s", at, owned(l.names, p.After, host.DefaultFileMode))
 	case p.Made():
-		e.line = fmt.Sprintf("+ %s  %s%s", at, port.BytesText(p.After.Size), owned(l.names, p.After, host.DefaultFileMode))
+		e.line = fmt.Sprintf("+ %s  %s%s", at, phrases.BytesText(p.After.Size), owned(l.names, p.After, host.DefaultFileMode))
 	case p.After.Type == host.Absent:
 		e.line = "- " + at
 	case p.Before.SameContent(p.After) && meta == "" && why == "":
@@ -252,7 +253,7 @@ func (l *lister) add(i int, why string) (err error) {
 		isRewritten := p.Before.Type == host.File && p.After.Type == host.File && p.Before.Hash != p.After.Hash
 		e.line = "~ " + at + meta
 		if isRewritten && !p.IsText() && !l.onlyPaths {
-			e.line += fmt.Sprintf("  %s → %s", port.BytesText(p.Before.Size), port.BytesText(p.After.Size))
+			e.line += fmt.Sprintf("  %s → %s", phrases.BytesText(p.Before.Size), phrases.BytesText(p.After.Size))
 		}
 	}
 	isSkeleton := why != "" && l.isFromSkeleton(p)
@@ -292,9 +293,9 @@ func (l *lister) contents(i int) string {
 		return "no files"
 	}
 	if l.onlyPaths {
-		return port.Counted(files, "file")
+		return phrases.Counted(files, "file")
 	}
-	return port.Counted(files, "file") + ", " + port.BytesText(size)
+	return phrases.Counted(files, "file") + ", " + phrases.BytesText(size)
 }
 
 // If a directory has more than manyAlike new or removed paths, a listing shows the first fewAlike and counts the rest.

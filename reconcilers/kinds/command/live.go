@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/undo/capture"
@@ -193,5 +194,5 @@ func staysInKernel(ctx context.Context, h *host.Host, originals capture.Kernel) 
 	if err != nil || len(left) == 0 {
 		return nil, err
 	}
-	return []string{"its change of " + port.AndList(left.Names()) + " stays in the kernel; undo it yourself, or reboot"}, nil
+	return []string{"its change of " + phrases.AndList(left.Names()) + " stays in the kernel; undo it yourself, or reboot"}, nil
 }

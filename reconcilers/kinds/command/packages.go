@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/pathclass"
 	"golem/reconcilers/host/replace"
@@ -246,10 +247,10 @@ func packagesText(held *Held, u *packageUndo) string {
 	}
 	var parts []string
 	if len(gone) > 0 {
-		parts = append(parts, fmt.Sprintf("removes %s (%s)", port.Counted(len(gone), "package"), port.SomeNames(gone)))
+		parts = append(parts, fmt.Sprintf("removes %s (%s)", phrases.Counted(len(gone), "package"), port.SomeNames(gone)))
 	}
 	if len(back) > 0 {
-		parts = append(parts, fmt.Sprintf("restores the old version of %s (%s)", port.Counted(len(back), "package"), port.SomeNames(back)))
+		parts = append(parts, fmt.Sprintf("restores the old version of %s (%s)", phrases.Counted(len(back), "package"), port.SomeNames(back)))
 	}
 	return strings.Join(parts, ", and ")
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -73,7 +74,7 @@ func changedAttrs(old, g *scrolls.Glyph, attrs ...string) string {
 	} else if len(all) > 1 {
 		all[len(all)-1] += " change"
 	}
-	return port.AndList(all)
+	return phrases.AndList(all)
 }
 
 // argumentsText formats a command's arguments, one per line, as input for a diff.

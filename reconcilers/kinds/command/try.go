@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kit/single"
 	"golem/reconcilers/port"
@@ -155,7 +156,7 @@ func captured(w *port.World, v view, to target) (target, error) {
 		}
 	}
 	if reach := argumentsOf(v.Glyph.Attrs).reach; len(reach) > 0 && !hasUndo(v.Glyph) {
-		to.Irreversible = append(to.Irreversible, "what it does through "+port.AndList(reach)+", which it reaches")
+		to.Irreversible = append(to.Irreversible, "what it does through "+phrases.AndList(reach)+", which it reaches")
 	}
 	t := trials(w.Host)[trialID(v.Glyph)]
 	if t == nil {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 	"golem/reconcilers/verify/faults"
 )
 
@@ -87,7 +87,7 @@ func (w *waiter) explain(ctx context.Context, name string, f finding) error {
 		failure.found = w.diagnose(ctx, f.culprit)
 	}
 	if f.hint != "" {
-		return port.WrapWithHint(failure, f.hint)
+		return phrases.WrapWithHint(failure, f.hint)
 	}
 	return failure
 }
@@ -211,7 +211,7 @@ func (w *waiter) describe(findings map[string]finding) string {
 		}
 	}
 	if len(parts) == 0 {
-		parts, until = []string{"the dependencies of " + port.AndList(slices.Sorted(maps.Keys(findings)))}, w.start.Add(w.timeout)
+		parts, until = []string{"the dependencies of " + phrases.AndList(slices.Sorted(maps.Keys(findings)))}, w.start.Add(w.timeout)
 	}
-	return "for " + port.AndList(parts) + ", until " + until.Local().Format(time.TimeOnly)
+	return "for " + phrases.AndList(parts) + ", until " + until.Local().Format(time.TimeOnly)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/images"
@@ -143,7 +144,7 @@ func checkEarlierImages(planned *port.Turn) error {
 	past, err := t.chooser.undoneActions()
 	for _, name := range t.services() {
 		if id := past.services[name].image.ID; id != "" && t.creates(name) && t.Actions[name].ImageID != id {
-			return port.WithHint(fmt.Sprintf("the earlier image of %s, %s, is gone from this host, and came from no registry", name, images.ShortID(id)),
+			return phrases.WithHint(fmt.Sprintf("the earlier image of %s, %s, is gone from this host, and came from no registry", name, images.ShortID(id)),
 				"bring it with docker load, and roll back again")
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/moby/patternmatcher"
 	"github.com/moby/patternmatcher/ignorefile"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
@@ -157,7 +158,7 @@ func settingsChange(now, want service, keys []string) string {
 		keys = slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return key == "image" })
 	}
 	if len(keys) > 0 {
-		others = "changed " + port.AndList(keys)
+		others = "changed " + phrases.AndList(keys)
 	}
 	return port.JoinReasons(image, others)
 }

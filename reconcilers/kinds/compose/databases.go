@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"golem/internal/pattern"
+	"golem/internal/phrases"
 	"golem/reconcilers/data/pending"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -162,7 +163,7 @@ func (t *turn) warnOfMajorVersions(m *model) error {
 		if len(versions) > 0 && !slices.Contains(versions, major) {
 			t.warn(t.sourceAttr(), "The service %s gets PostgreSQL %s, which cannot read its data of version %s. "+
 				`Keep the version, or move the data to a new volume: see "Upgrade PostgreSQL" on the manual's page "Run containers".`,
-				name, major, port.AndList(versions))
+				name, major, phrases.AndList(versions))
 		}
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/images"
@@ -123,7 +124,7 @@ func (t *turn) reason() string {
 		parts = append(parts, "takes over the running project")
 	}
 	if files := t.listing().listedFiles(); len(files) > 0 && !t.listing().isShown() {
-		parts = append(parts, port.Counted(len(files), "file")+" in "+host.Quoted(t.args.dir))
+		parts = append(parts, phrases.Counted(len(files), "file")+" in "+host.Quoted(t.args.dir))
 	}
 	var drifted []string
 	for _, f := range t.Files {
@@ -157,7 +158,7 @@ func (t *turn) serviceCount() string {
 	case len(t.Actions) == 0:
 		return "no service is touched"
 	case len(t.Actions) == all:
-		return port.Counted(all, "service")
+		return phrases.Counted(all, "service")
 	}
 	count := fmt.Sprintf("%d of %d services", len(t.Actions), all)
 	if more := len(t.possibleRestarts()); more > 0 {
@@ -180,7 +181,7 @@ func (t *turn) envChange() string {
 		return hashes
 	}
 	if names := changedKeys(hashed(argumentsOf(old.Glyph.Attrs).env), hashed(t.args.env)); len(names) > 0 {
-		return "env changes in " + port.AndList(names)
+		return "env changes in " + phrases.AndList(names)
 	}
 	return ""
 }
@@ -273,7 +274,7 @@ func (t *turn) keepsFiles(dir string) bool {
 func (t *turn) listIrreversible() []string {
 	all := t.chooser.irreversible
 	if names := t.services(verbRecreate, verbRemove); len(names) > 0 {
-		all = append(all, "the writable layer of "+port.AndList(names)+" is lost; volumes and mounted files stay")
+		all = append(all, "the writable layer of "+phrases.AndList(names)+" is lost; volumes and mounted files stay")
 	}
 	for _, name := range t.services(verbRecreate, verbRemove) {
 		switch now := t.From.Services[name]; {
@@ -299,7 +300,7 @@ func (t *turn) warnOfSkippedFiles() {
 	if len(names) > most {
 		names = append(names[:most], fmt.Sprintf("%d more", len(names)-most))
 	}
-	message := "golem leaves " + port.AndList(names) + " as it is, because a container may have written there."
+	message := "golem leaves " + phrases.AndList(names) + " as it is, because a container may have written there."
 	if len(t.Set) > 0 {
 		message += " To get the source's version, move that away, or mount its directory with :ro."
 	}

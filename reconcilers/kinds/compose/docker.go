@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"golem/internal/pattern"
+	"golem/internal/phrases"
 	"golem/reconcilers/host/replace"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/engines"
@@ -35,8 +36,8 @@ const (
 const dockerUnit = engines.DockerUnit
 
 var (
-	errNoDocker      = port.WithHint("docker is not installed", `declare apt "docker.io" and apt "docker-compose" above it, or run: golem add compose`)
-	errDockerStopped = port.WithHint(dockerUnit+" does not run", `start it, or declare service "docker" { state = "running" } above the project`)
+	errNoDocker      = phrases.WithHint("docker is not installed", `declare apt "docker.io" and apt "docker-compose" above it, or run: golem add compose`)
+	errDockerStopped = phrases.WithHint(dockerUnit+" does not run", `start it, or declare service "docker" { state = "running" } above the project`)
 )
 
 // A client runs docker and compose for one project.
@@ -68,7 +69,7 @@ func explainEngineError(err error) error {
 		return err
 	}
 	if strings.Contains(err.Error(), "permission denied") {
-		return port.WrapWithHint(err, "run golem as root")
+		return phrases.WrapWithHint(err, "run golem as root")
 	}
 	if _, missing := replace.Program("dockerd"); missing != nil && os.Getenv("DOCKER_HOST") == "" {
 		return errNoDocker

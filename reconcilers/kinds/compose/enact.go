@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/replace"
 	"golem/reconcilers/kit/fetch"
@@ -140,7 +141,7 @@ func (o *operator) changeContainers(ctx context.Context) error {
 // leaf keeps its changes.
 func (t *turn) explainFailure(ctx context.Context, o *operator, err error) error {
 	if t.w.RollsBack && len(t.newImages()) > 0 && errors.As(err, new(*serviceError)) {
-		err = port.WrapWithHint(err, "if the newer image has migrated the data, "+t.wayBack(t.name))
+		err = phrases.WrapWithHint(err, "if the newer image has migrated the data, "+t.wayBack(t.name))
 	}
 	if ctx.Err() != nil || t.Step.After == nil {
 		return &finalError{error: err}
@@ -284,7 +285,7 @@ func (o *operator) build(ctx context.Context) error {
 		return nil
 	}
 	if err := o.compose(ctx, append([]string{"build", "--force-rm"}, names...)...); err != nil {
-		return fmt.Errorf("build %s: %w", port.AndList(names), err)
+		return fmt.Errorf("build %s: %w", phrases.AndList(names), err)
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/replace"
 	"golem/reconcilers/kit/listing"
@@ -53,7 +54,7 @@ func (fp *filePlanner) planFiles(wanted map[string]host.Node) error {
 // planWrite plans a wanted path. old is nil if golem does not manage the path yet.
 func (fp *filePlanner) planWrite(p string, old *managedFile, now, want host.Node) error {
 	if keys := fp.world.Claims(p); len(keys) > 0 && want.Type != host.Dir {
-		return port.WithHint(fmt.Sprintf("%s declares %s, too", keys[0], host.Quoted(p)), "keep one of the two; variables for .env belong in `env`")
+		return phrases.WithHint(fmt.Sprintf("%s declares %s, too", keys[0], host.Quoted(p)), "keep one of the two; variables for .env belong in `env`")
 	}
 	want = fp.keepClosed(p, old, now, want)
 	f := managedFile{Path: host.Bytes(p), Written: want, Original: host.Stored(now)}
@@ -72,7 +73,7 @@ func (fp *filePlanner) planWrite(p string, old *managedFile, now, want host.Node
 		}
 		f = *old
 	case isForeign && !replace.Keepable(now.Type):
-		return port.WithHint(fmt.Sprintf("%s is %s, and the project has a file there", host.Quoted(p), now.Type.Noun()), "move it away first")
+		return phrases.WithHint(fmt.Sprintf("%s is %s, and the project has a file there", host.Quoted(p), now.Type.Noun()), "move it away first")
 	default:
 		fp.addFileChange(p, now, withMetadataOf(now, want), old != nil && host.Differs(now, old.Written) != "")
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/replace"
 	"golem/reconcilers/port"
@@ -42,7 +43,7 @@ func (t *turn) checkOtherProjects() error {
 		for other := range strings.FieldsSeq(out) {
 			isChangedFirst := slices.ContainsFunc(t.w.Earlier, func(e *port.Turn) bool { return e.Sort == Sort && e.Resource == other && e.RunsPrograms })
 			if other != t.name && !isChangedFirst {
-				return &port.AttrError{Attr: "dir", Summary: "Directory has another project", Err: port.WithHint(
+				return &port.AttrError{Attr: "dir", Summary: "Directory has another project", Err: phrases.WithHint(
 					fmt.Sprintf("the project %s runs from %s", other, host.Quoted(dir)), fmt.Sprintf("to take it over, write name = %q", other))}
 			}
 		}
@@ -60,7 +61,7 @@ func (t *turn) checkVariables(m *model) error {
 	if len(m.unset) == 0 || t.w.RollsBack {
 		return nil
 	}
-	err := port.WithHint("the project has no value for "+port.NounNames("variable", m.unset),
+	err := phrases.WithHint("the project has no value for "+port.NounNames("variable", m.unset),
 		fmt.Sprintf(`set it in env; for an empty value, write env = { %s = "" }`, m.unset[0]))
 	if slices.ContainsFunc(t.services(), func(name string) bool { return t.creates(name) && !t.Actions[name].isDrift }) {
 		return &port.AttrError{Attr: t.sourceAttr(), Summary: "Variable is not set", Err: &unsetError{err}}
@@ -102,7 +103,7 @@ func (t *turn) checkMounts(m *model) error {
 			} else if movesDir && changeset.Within(old.Source, t.From.Dir) {
 				hint = fmt.Sprintf("write dir = %q, or stop the project and move its data first", t.From.Dir)
 			}
-			return &port.AttrError{Attr: "dir", Summary: "Project would lose its data", Err: port.WithHint(
+			return &port.AttrError{Attr: "dir", Summary: "Project would lose its data", Err: phrases.WithHint(
 				fmt.Sprintf("the service %s has data in %s, and would get %s instead", name, host.Quoted(old.Source), host.Quoted(next)), hint)}
 		}
 	}
@@ -165,7 +166,7 @@ func (t *turn) checkNetworks() error {
 			return err
 		}
 		if len(others) > 0 {
-			return &port.AttrError{Attr: t.sourceAttr(), Summary: "Network is in use", Err: port.WithHint(
+			return &port.AttrError{Attr: t.sourceAttr(), Summary: "Network is in use", Err: phrases.WithHint(
 				fmt.Sprintf("docker must create the network %s again for this change, but it also has %s", network, port.NounNames("container", others)),
 				"disconnect that first, or give the changed network another name")}
 		}
@@ -191,7 +192,7 @@ func (t *turn) checkExternalNetworks(m *model) error {
 				return fmt.Errorf("list docker's networks: %w", err)
 			}
 			if !slices.Contains(strings.Fields(existing), network) {
-				return &port.AttrError{Attr: t.sourceAttr(), Summary: "Network does not exist", Err: port.WithHint(
+				return &port.AttrError{Attr: t.sourceAttr(), Summary: "Network does not exist", Err: phrases.WithHint(
 					fmt.Sprintf("the service %s needs the external network %s, which docker does not have", name, network),
 					fmt.Sprintf(`declare network %q { engine = "docker" } above the project`, network))}
 			}

@@ -10,6 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
@@ -139,7 +140,7 @@ func (t *turn) composeFileNames(declared map[string]host.Node, env string) ([]st
 			return append([]string{name}, t.existing(overrideNames(name))...), nil
 		}
 	}
-	return nil, &port.AttrError{Attr: "source", Summary: "No compose file", Err: port.WithHint(
+	return nil, &port.AttrError{Attr: "source", Summary: "No compose file", Err: phrases.WithHint(
 		"the directory has no compose.yaml or docker-compose.yml", "name the project's compose files in `files`")}
 }
 

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"golem/internal/lists"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 )
 
 // An operator runs the docker and compose commands that apply or undo a project's change.
@@ -288,7 +288,7 @@ func (o *operator) up(ctx context.Context, call *upCall) error {
 		args = append(args, "--pull=never")
 	}
 	if err := o.compose(ctx, slices.Concat(args, call.flags, call.services)...); err != nil {
-		return fmt.Errorf("start %s: %w", port.AndList(call.services), err)
+		return fmt.Errorf("start %s: %w", phrases.AndList(call.services), err)
 	}
 	return nil
 }

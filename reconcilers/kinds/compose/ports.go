@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/sockets"
 )
@@ -30,7 +31,7 @@ func (t *turn) checkPorts(m *model) error {
 			}
 			mayBeFreed := t.w.AfterPrograms || t.Actions[holder] != nil || recoveredProjects(t.w)[t.name].Services != nil
 			if (holder != "" || taken.Has(p)) && !mayBeFreed {
-				return &port.AttrError{Attr: t.sourceAttr(), Summary: "Port is in use", Err: port.WithHint(
+				return &port.AttrError{Attr: t.sourceAttr(), Summary: "Port is in use", Err: phrases.WithHint(
 					fmt.Sprintf("the service %s needs port %s of the host, which is in use%s", name, p, sockets.ByProgram(t.w.Host, p)),
 					"see who listens there with: ss -lntup")}
 			}

@@ -11,16 +11,16 @@ import (
 	"strings"
 
 	"golem/internal/pattern"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kit/programs"
-	"golem/reconcilers/port"
 )
 
-var errNoCompose = port.WithHint("docker compose is not installed", `declare apt "docker-compose" above it (on Ubuntu: "docker-compose-v2"), or run: golem add compose`)
+var errNoCompose = phrases.WithHint("docker compose is not installed", `declare apt "docker-compose" above it (on Ubuntu: "docker-compose-v2"), or run: golem add compose`)
 
 // errOldCompose refuses a compose like Debian 11's 1.25. That version keeps the quotes around the values in .env, and cannot
 // start the configuration that an undo has saved.
-var errOldCompose = port.WithHint("the installed docker-compose is older than 1.29", "install compose 2, like docker-compose-plugin from Docker's archive")
+var errOldCompose = phrases.WithHint("the installed docker-compose is older than 1.29", "install compose 2, like docker-compose-plugin from Docker's archive")
 
 var oldVersion = pattern.Of(`^1\.(1?\d|2[0-8])\.`)
 

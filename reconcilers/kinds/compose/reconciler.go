@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -86,5 +87,5 @@ func (Reconciler) TellFound(shown json.RawMessage) string {
 	if len(found.Services) == 0 {
 		return "nothing"
 	}
-	return port.Counted(len(found.Services), "service") + " in " + host.Quoted(found.Dir)
+	return phrases.Counted(len(found.Services), "service") + " in " + host.Quoted(found.Dir)
 }

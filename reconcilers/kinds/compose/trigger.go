@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -83,11 +84,11 @@ func (Reconciler) Foretell(ctx context.Context, w *port.World, g *scrolls.Glyph,
 	var parts []string
 	for _, v := range byStrength {
 		if names := t.services(v); len(names) > 0 {
-			parts = append(parts, string(v)+"s "+port.AndList(names))
+			parts = append(parts, string(v)+"s "+phrases.AndList(names))
 		}
 	}
 	if names := slices.Sorted(maps.Keys(t.possibleRestarts())); len(names) > 0 {
-		parts = append(parts, "also restarts "+port.AndList(names)+" if an address changes")
+		parts = append(parts, "also restarts "+phrases.AndList(names)+" if an address changes")
 	}
 	builds := slices.ContainsFunc(t.services(), func(name string) bool { return t.Actions[name].Build })
 	if builds && checkpoint.IsWanted(w, g) {

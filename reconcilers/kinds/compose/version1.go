@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
@@ -26,7 +27,7 @@ func (t *turn) checkVersion1(m *model) error {
 			return host.Wrap(err, "inspect the image of", name)
 		}
 		if config == nil {
-			return &port.AttrError{Attr: t.sourceAttr(), Summary: "Compose is too old for this docker", Err: port.WithHint(
+			return &port.AttrError{Attr: t.sourceAttr(), Summary: "Compose is too old for this docker", Err: phrases.WithHint(
 				fmt.Sprintf("compose 1.29 would stop the service %s, and then fail to create it again", name),
 				`install compose 2: on Ubuntu, declare apt "docker-compose-v2" above the project, and apply that first with --target`)}
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"golem/internal/lists"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	imagestore "golem/reconcilers/system/images"
@@ -160,7 +161,7 @@ func (r imageReconciler) sweepHolds(w *port.World, entry *state.Entry) (_ *port.
 	if len(released) == 0 {
 		return nil, kept, nil
 	}
-	t := r.SweepTurn(w, entry.Resource, imageState{There: true}, imageState{}, "golem no longer holds "+port.AndList(released)+" for a rollback")
+	t := r.SweepTurn(w, entry.Resource, imageState{There: true}, imageState{}, "golem no longer holds "+phrases.AndList(released)+" for a rollback")
 	if len(kept) > 0 { // SweepTurn has deleted the journal's whole list, so write the remaining images back
 		t.Step.Ledger, w.Ledger[host.RecordKey(imageSort, entry.Resource)] = nil, entry
 		port.SetLedgerEntry(t, w, imageSort, entry.Resource, &holds{Held: before.Held})

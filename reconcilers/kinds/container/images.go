@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"golem/internal/lists"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kit/single"
 	"golem/reconcilers/port"
@@ -309,5 +310,5 @@ func (e engine) imageUse(ctx context.Context, id string, body imageBody) (string
 	if err != nil || len(tags) <= *body.Names {
 		return "", err
 	}
-	return "somebody gave it another name: it is called " + port.AndList(tags), nil
+	return "somebody gave it another name: it is called " + phrases.AndList(tags), nil
 }

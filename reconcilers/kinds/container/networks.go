@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kinds/compose"
 	"golem/reconcilers/kit/single"
@@ -208,7 +209,7 @@ func (networks) Want(ctx context.Context, w *port.World, v networkView) (network
 	if differs := n.differences(v.Glyph); len(differs) > 0 {
 		attr, _, _ := strings.Cut(differs[0], " ")
 		return to, refuse(strings.TrimSuffix(attr, ","), "Network already exists",
-			"the network %s was not created by golem, and is not as declared: %s. Declare it as it is, or choose another name", host.Quoted(name), port.AndList(differs))
+			"the network %s was not created by golem, and is not as declared: %s. Declare it as it is, or choose another name", host.Quoted(name), phrases.AndList(differs))
 	}
 	to = networkTarget{To: v.Now, Reason: "already correct; golem leaves it as it is"}
 	if !v.First() && v.Left.Make != "" {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"golem/internal/lists"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/systemd"
@@ -170,7 +171,7 @@ func mountNames(glyphs ...*scrolls.Glyph) string {
 			}
 		}
 	}
-	return port.AndList(all)
+	return phrases.AndList(all)
 }
 
 // keep plans to keep golem's container, and to repair its name, networks and run state.
@@ -233,7 +234,7 @@ func (t *turn) replace(ctx context.Context) error {
 			host.Quoted(t.name), host.Quoted(former))
 	}
 	made, err := t.makeNew(ctx)
-	t.to.Reason = "a new container replaces the old one (" + cmp.Or(port.AndList(changedAttrs(t.v.Old, t.v.Glyph)), "image") + "): " + made
+	t.to.Reason = "a new container replaces the old one (" + cmp.Or(phrases.AndList(changedAttrs(t.v.Old, t.v.Glyph)), "image") + "): " + made
 	t.to.Irreversible, t.to.Destroys = append(t.to.Irreversible, t.lost()), true
 	return err
 }
@@ -261,7 +262,7 @@ func (t *turn) adopt(ctx context.Context) error {
 	if t.args.image == "" {
 		attr, _, _ := strings.Cut(differs[0], " ")
 		return refuse(attr, "Container cannot be changed", "the container %s differs in %s. That needs a new one, and no image says what to make it from",
-			name, port.AndList(differs))
+			name, phrases.AndList(differs))
 	}
 	if v.Now.Aside != "" {
 		return refuse("name", "Name is taken", "the container %s would have to make way as %s, and there is one of that name",
@@ -279,7 +280,7 @@ func (t *turn) adopt(ctx context.Context) error {
 		t.to.To.AsideLeaves = t.addedNetworks()
 	}
 	t.to.Reason = fmt.Sprintf("the container found differs in %s: it is stopped and kept as %s, a new one is %s",
-		port.AndList(differs), asideName(t.name), made)
+		phrases.AndList(differs), asideName(t.name), made)
 	return err
 }
 

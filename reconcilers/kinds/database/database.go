@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"golem/internal/lists"
+	"golem/internal/phrases"
 	"golem/reconcilers/data/pending"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kit/single"
@@ -181,7 +182,7 @@ func newDatabase(s *server, a scrolls.Attrs) (Database, string) {
 		facts = append([]string{"owner " + host.Quoted(db.Owner)}, facts...)
 	}
 	if len(db.Extensions) > 0 {
-		facts = append(facts, "with "+port.AndList(db.Extensions))
+		facts = append(facts, "with "+phrases.AndList(db.Extensions))
 	}
 	if s != nil && databaseAt(a).Engine == postgresql {
 		if db.Owner != "" {

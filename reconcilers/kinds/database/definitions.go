@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"golem/internal/lists"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
@@ -72,7 +73,7 @@ func (u User) whyClosed() string {
 	if len(kept) == 0 {
 		return text
 	}
-	return fmt.Sprintf("%s; it keeps its grants on %s for its %s", text, port.AndList(kept), port.AndList(lists.Without(lists.Union(sorts), []string{""})))
+	return fmt.Sprintf("%s; it keeps its grants on %s for its %s", text, phrases.AndList(kept), phrases.AndList(lists.Without(lists.Union(sorts), []string{""})))
 }
 
 // warnOfDefinitions warns if a user loses grants that its objects may need.
@@ -95,7 +96,7 @@ func warnOfDefinitions(ctx context.Context, w *port.World, s *server, now User, 
 	if len(sorts) > 0 {
 		t.Warnings = append(t.Warnings, port.Warning{Argument: "grants", Message: fmt.Sprintf(
 			"Its %s in %s run with its rights, and may fail for every user when it loses some. Give them to another user first, or keep the grant.",
-			port.AndList(lists.Union(sorts)), port.AndList(lists.Union(places)))})
+			phrases.AndList(lists.Union(sorts)), phrases.AndList(lists.Union(places)))})
 	}
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"golem/internal/lists"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kit/single"
 	"golem/reconcilers/port"
@@ -49,9 +50,9 @@ func (c *contents) holding(own []string) string {
 	foreign := lists.Without(c.Extensions, append([]string{"plpgsql"}, own...))
 	switch {
 	case c.Tables > 0:
-		return port.Counted(c.Tables, "table")
+		return phrases.Counted(c.Tables, "table")
 	case c.Others > 0:
-		return port.Counted(c.Others, "object")
+		return phrases.Counted(c.Others, "object")
 	case len(foreign) > 0:
 		return port.NounNames("extension", foreign)
 	}
@@ -64,7 +65,7 @@ func inUse(db *databaseEntry) *serverError {
 		return nil
 	}
 	return &serverError{
-		busy, fmt.Sprintf("the database %s has %s, of %s", db.Name, port.Counted(len(db.Clients), "open connection"), port.AndList(lists.Union(db.Clients))),
+		busy, fmt.Sprintf("the database %s has %s, of %s", db.Name, phrases.Counted(len(db.Clients), "open connection"), phrases.AndList(lists.Union(db.Clients))),
 		"stop the programs that use it, then run golem again",
 	}
 }

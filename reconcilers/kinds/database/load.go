@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/room"
@@ -216,7 +217,7 @@ func (st *Staged) stage(ctx context.Context) (err error) {
 	case err != nil || isLoaded:
 		return err
 	case l.inside.Tables > 0 && !l.Replace && !l.Resume:
-		return fmt.Errorf("it has %s already", port.Counted(l.inside.Tables, "table"))
+		return fmt.Errorf("it has %s already", phrases.Counted(l.inside.Tables, "table"))
 	}
 	if err := st.fill(ctx); err != nil {
 		return st.giveUp(ctx, err)

@@ -1,8 +1,8 @@
 package database
 
 import (
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 )
 
 // meterStep is the number of bytes between two progress reports.
@@ -22,9 +22,9 @@ func (m *meter) Write(p []byte) (int, error) {
 	if m.h.Waits == nil || m.done/meterStep == before/meterStep {
 		return len(p), nil
 	}
-	text := m.what + ": " + port.BytesText(m.done/meterStep*meterStep)
+	text := m.what + ": " + phrases.BytesText(m.done/meterStep*meterStep)
 	if m.total > 0 {
-		text += " of " + port.BytesText(m.total)
+		text += " of " + phrases.BytesText(m.total)
 	}
 	m.end()
 	m.ended = m.h.Waits(text)

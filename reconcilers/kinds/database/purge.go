@@ -14,6 +14,7 @@ import (
 	"slices"
 
 	"golem/internal/lists"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kit/single"
 	"golem/reconcilers/port"
@@ -139,7 +140,7 @@ func explainRoom(err error, part string) error {
 	}
 	return &proofError{
 		"it stays, because the journal's file system has no room for " + part,
-		fmt.Sprintf("free three times the size of the database there, and %s more", port.BytesText(2*room.Reserve)),
+		fmt.Sprintf("free three times the size of the database there, and %s more", phrases.BytesText(2*room.Reserve)),
 	}
 }
 

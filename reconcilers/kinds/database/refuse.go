@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"golem/internal/lists"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -197,7 +198,7 @@ func warnOfDatabase(ctx context.Context, w *port.World, s *server, v databaseVie
 	if others := lists.Without(inside.Owners, []string{owner}); len(others) > 0 {
 		t.Warnings = append(t.Warnings, port.Warning{Argument: "owner", Message: fmt.Sprintf(
 			"The tables stay with %s, so %s cannot read them without a grant. Write grants = { %q = \"all\" } in its database_user.",
-			port.AndList(others), host.Quoted(owner), t.To.At.Name)})
+			phrases.AndList(others), host.Quoted(owner), t.To.At.Name)})
 	}
 	return nil
 }

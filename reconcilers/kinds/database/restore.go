@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"golem/internal/pattern"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -132,7 +133,7 @@ func bringBack(w *port.World, v databaseView, t *databaseTarget) error {
 	if databaseArgumentsOf(v.Glyph.Attrs).owner == "" {
 		t.To.Owner = cmp.Or(purged.OldOwner, purged.Owner)
 	}
-	t.Reason = "with its data, from a dump of " + port.BytesText(size) + " in the backups"
+	t.Reason = "with its data, from a dump of " + phrases.BytesText(size) + " in the backups"
 	return dump.Close()
 }
 
@@ -182,7 +183,7 @@ func Restore(ctx context.Context, h *host.Host, blobs host.Blobs, k *state.Kept)
 		return "", failed(why, "restore backup %d", k.ID)
 	}
 	if s.database(name) != nil {
-		return "", port.WithHint(
+		return "", phrases.WithHint(
 			fmt.Sprintf("restore backup %d: the database %s is there already, and would be lost", k.ID, host.Quoted(name)),
 			fmt.Sprintf("drop it if you do not need it, or write the dump to a file: golem backups restore %d --to PATH", k.ID))
 	}

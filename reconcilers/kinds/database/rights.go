@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"golem/internal/lists"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
@@ -127,9 +128,9 @@ func warnOfRights(ctx context.Context, w *port.World, s *server, now User, t *us
 		}
 	}
 	if len(exceeded) > 0 && t.Reason != "" {
-		t.AddNote("it has other rights on " + port.AndList(exceeded))
+		t.AddNote("it has other rights on " + phrases.AndList(exceeded))
 	} else if len(exceeded) > 0 {
-		t.Reason = "it has other rights on " + port.AndList(exceeded)
+		t.Reason = "it has other rights on " + phrases.AndList(exceeded)
 	}
 	return warnOfDefinitions(ctx, w, s, now, t)
 }
@@ -157,7 +158,7 @@ func describeBeyond(beyond []access, user, database, level string) string {
 	if level != "" {
 		lead, cure = fmt.Sprintf("It can do more than %q on %s", level, host.Quoted(database)), cure+", or declare a higher level"
 	}
-	return fmt.Sprintf("%s: %s, because %s. golem revokes only its own grants; %s.", lead, port.AndList(named), port.AndList(reasons), cure)
+	return fmt.Sprintf("%s: %s, because %s. golem revokes only its own grants; %s.", lead, phrases.AndList(named), phrases.AndList(reasons), cure)
 }
 
 // exceeding removes the allowed privileges from each access, and returns the accesses that have privileges left.

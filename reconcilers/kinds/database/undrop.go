@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/kit/single"
 	"golem/reconcilers/port"
 )
@@ -79,7 +80,7 @@ func undrop(ctx context.Context, w *port.World, store port.Store, c single.Chang
 func renameBack(ctx context.Context, store port.Store, s *server, c single.Change[Database], note dropProgress) error {
 	name := c.To.At.Name
 	if s.database(name) != nil {
-		return port.WithHint(
+		return phrases.WithHint(
 			fmt.Sprintf("rename the database %s to %s: another database has that name by now", c.From.Aside, name),
 			"rename or drop that one, then run golem again")
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"golem/internal/lists"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -159,7 +160,7 @@ func describeHolds(holds []hold) string {
 	case len(named(holdsDatabase)) > 0:
 		return "it owns " + port.NounNames("database", named(holdsDatabase))
 	case len(named(holdsObjects)) > 0:
-		return "it owns objects in " + port.AndList(named(holdsObjects))
+		return "it owns objects in " + phrases.AndList(named(holdsObjects))
 	case len(named(holdsGrants)) > 0:
 		return "it has grants that golem did not give"
 	case len(named(holdsMember)) > 0:

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"golem/internal/lists"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -130,7 +131,7 @@ func listRoles(roles []string) string {
 	for _, role := range roles {
 		quoted = append(quoted, host.Quoted(role))
 	}
-	return port.AndList(quoted)
+	return phrases.AndList(quoted)
 }
 
 // rolesAfter returns the user's direct memberships after the change from now to the given state.

@@ -12,6 +12,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"golem/internal/pattern"
+	"golem/internal/phrases"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -75,7 +76,7 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 		problems.Addf("package", "Not a package's name", "%q can be no Debian package.", args.owner())
 	}
 	if !slices.Contains(types, args.typ) {
-		problems.Addf("type", "Invalid value", "%q is no type of a question. Write one of %s.", args.typ, port.AndList(types))
+		problems.Addf("type", "Invalid value", "%q is no type of a question. Write one of %s.", args.typ, phrases.AndList(types))
 	}
 	if strings.ContainsAny(args.value, "\n\x00") {
 		problems.Addf("value", "Answer has several lines", "An answer is one line.")

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/libdnf"
 	"golem/reconcilers/system/rpm"
@@ -108,7 +109,7 @@ func (v versions) text() string {
 	for _, p := range v {
 		all = append(all, p.Version)
 	}
-	return port.AndList(slices.Compact(all))
+	return phrases.AndList(slices.Compact(all))
 }
 
 // isAutomatic reports whether dnf may remove a package once nothing needs it.

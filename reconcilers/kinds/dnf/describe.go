@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/state"
@@ -282,7 +283,7 @@ func (b *batch) describeFilesAndUnits() error {
 		if paths := s.foundConfiguration(); len(paths) > 0 {
 			out.Warnings = append(out.Warnings, port.Warning{Message: fmt.Sprintf(
 				"The host already has %s, which the package %s ships, too. rpm may move yours aside, with the suffix .rpmorig. To keep one in place, declare it as a file.",
-				port.AndList(paths), s.Name)})
+				phrases.AndList(paths), s.Name)})
 		}
 		out.Units = append(out.Units, s.unitEffects(b.w, b.turns[at].glyph.Key)...)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/libdnf"
@@ -183,14 +184,14 @@ func (b *batch) refuseUnasked() error {
 	at := slices.IndexFunc(b.turns, func(t *turn) bool { return t.want != nil })
 	refuse := func(summary, does, hint string) error {
 		message := fmt.Sprintf("to install %s, dnf would %s, which no glyph asks for", port.SomeNames(b.wanted()), does)
-		return &port.TurnError{At: at, Err: &port.AttrError{Attr: "name", Summary: summary, Err: port.WithHint(message, hint)}}
+		return &port.TurnError{At: at, Err: &port.AttrError{Attr: "name", Summary: summary, Err: phrases.WithHint(message, hint)}}
 	}
 	switch removed = slices.Compact(removed); {
 	case len(removed) > 0:
-		return refuse("Other packages would be removed", "remove "+port.AndList(removed),
+		return refuse("Other packages would be removed", "remove "+phrases.AndList(removed),
 			fmt.Sprintf("if that is meant, declare each one below, like dnf %q { ensure = \"absent\" }", removed[0]))
 	case len(downgraded) > 0:
-		return refuse("Other packages would be downgraded", "downgrade "+port.AndList(downgraded), "if that is meant, declare each one with that version")
+		return refuse("Other packages would be downgraded", "downgrade "+phrases.AndList(downgraded), "if that is meant, declare each one with that version")
 	}
 	return nil
 }

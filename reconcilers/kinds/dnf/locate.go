@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/dpkg"
 	"golem/reconcilers/system/libdnf"
@@ -44,7 +45,7 @@ func (r Reconciler) Locate(ctx context.Context, w *port.World, glyphs []*scrolls
 	case !w.Host.Booted:
 		return nil, nil, port.RemovalOnTree(gone[0].Key)
 	default:
-		return nil, nil, port.WithHint("remove "+string(gone[0].Key)+": this host no longer has dnf 4", "drop the glyph's record with golem state forget")
+		return nil, nil, phrases.WithHint("remove "+string(gone[0].Key)+": this host no longer has dnf 4", "drop the glyph's record with golem state forget")
 	}
 	spots, s := map[*scrolls.Glyph]port.Spot{}, solverOf(w)
 	s.declared = nil
@@ -84,7 +85,7 @@ func findNewest(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph) ([]
 	}
 	answer, err := s.ask(ctx, w, v.installed, request)
 	if err == nil && len(answer.Dead) > 0 && !slices.ContainsFunc(w.Glyphs, declaresRepository) {
-		err = port.WithHint("look for a newer version: "+libdnf.DeadText(answer.Dead), libdnf.DeadHint(answer.Dead))
+		err = phrases.WithHint("look for a newer version: "+libdnf.DeadText(answer.Dead), libdnf.DeadHint(answer.Dead))
 	}
 	if err != nil {
 		mistakes := port.MistakesOfAll(following, "version", "Newest version is not known", sentences(err))
@@ -108,7 +109,7 @@ func declaresRepository(g *scrolls.Glyph) bool {
 
 // sentences returns an error and its hint as sentences.
 func sentences(err error) string {
-	if hint := port.HintOf(err); hint != "" {
+	if hint := phrases.HintOf(err); hint != "" {
 		return port.Sentence(err) + " " + port.Sentence(errors.New(hint))
 	}
 	return port.Sentence(err)

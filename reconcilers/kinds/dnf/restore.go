@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/libdnf"
 	"golem/reconcilers/system/rpm"
@@ -170,7 +171,7 @@ func (b *batch) refuseNeeded(ws *wishes) error {
 			hint = fmt.Sprintf("if that is to go too, declare dnf %q { ensure = \"absent\" }", why.neededBy)
 		}
 		return &port.TurnError{At: at, Err: &port.AttrError{
-			Attr: "name", Summary: "Package is needed", Err: port.WithHint("the package "+t.name+" cannot be removed: "+why.text, hint),
+			Attr: "name", Summary: "Package is needed", Err: phrases.WithHint("the package "+t.name+" cannot be removed: "+why.text, hint),
 		}}
 	}
 	return nil

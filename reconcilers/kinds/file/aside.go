@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/replace"
 	"golem/reconcilers/kinds/file/edit"
@@ -75,7 +76,7 @@ func checkAside(w *port.World, dir string) error {
 	}
 	user, err := passwd.HomeIn(w, dir)
 	if err != nil {
-		return port.WrapWithHint(host.Wrap(err, "look for homes in", dir), "golem removes no home, so it must be able to read "+passwd.PasswdFile)
+		return phrases.WrapWithHint(host.Wrap(err, "look for homes in", dir), "golem removes no home, so it must be able to read "+passwd.PasswdFile)
 	}
 	if user != "" {
 		return fmt.Errorf("%s is the home of %s, or holds it; golem removes no home", p, host.Quoted(user))

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/state"
@@ -78,7 +79,7 @@ func (Reconciler) TellFound(found json.RawMessage) string {
 	case n.Type == host.Link:
 		return "a link → " + host.Quoted(string(n.Target))
 	case n.Type == host.File && n.Hash != "":
-		return fmt.Sprintf("a file, %s, sha256 %s, %04o %s", port.BytesText(n.Size), host.ShortHash(n.Hash), n.Mode, owner)
+		return fmt.Sprintf("a file, %s, sha256 %s, %04o %s", phrases.BytesText(n.Size), host.ShortHash(n.Hash), n.Mode, owner)
 	}
 	return fmt.Sprintf("a %s, %04o %s", n.Type, n.Mode, owner)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -149,7 +150,7 @@ func (d *describer) installReason(g *scrolls.Glyph) (reason, detail string) {
 	if d.seen.withoutEdits.Type == host.File {
 		was = fmt.Sprintf("%04o %s", d.seen.withoutEdits.Mode, d.ownerText(d.seen.withoutEdits))
 		if !port.Secret(g) {
-			was = fmt.Sprintf("%s, sha256 %s, %s", port.BytesText(d.seen.withoutEdits.Size), host.ShortHash(d.seen.withoutEdits.Hash), was)
+			was = fmt.Sprintf("%s, sha256 %s, %s", phrases.BytesText(d.seen.withoutEdits.Size), host.ShortHash(d.seen.withoutEdits.Hash), was)
 		}
 	}
 	replaces := fmt.Sprintf("replaces a %s that golem did not create; the original is kept", d.seen.withoutEdits.Type)
@@ -192,7 +193,7 @@ func (d *describer) detail(g *scrolls.Glyph) string {
 			parts = append(parts, "mode "+port.ArgText(g, "mode", host.ModeText(n.Mode)))
 		}
 		if n.Type == host.File && !port.Secret(g) {
-			parts = append(parts, port.BytesText(n.Size))
+			parts = append(parts, phrases.BytesText(n.Size))
 		}
 	}
 	return strings.Join(parts, ", ")
@@ -220,10 +221,10 @@ func (d *describer) variablesText(g *scrolls.Glyph) string {
 	set, removed := scrolls.ChangedVariables(old.Glyph, g, "content")
 	var parts []string
 	if len(set) > 0 {
-		parts = append(parts, "sets "+port.AndList(set))
+		parts = append(parts, "sets "+phrases.AndList(set))
 	}
 	if len(removed) > 0 {
-		parts = append(parts, "removes "+port.AndList(removed))
+		parts = append(parts, "removes "+phrases.AndList(removed))
 	}
 	return port.JoinReasons(parts...)
 }
@@ -253,7 +254,7 @@ func (d *describer) changeReason(g *scrolls.Glyph) string {
 	case to.Type == host.File && d.redactor.secretNear(g):
 		parts = append(parts, cmp.Or(d.variablesText(g), "content is secret"))
 	case to.Type == host.File && from.Hash != to.Hash:
-		parts = append(parts, port.Sizes(from.Size, to.Size))
+		parts = append(parts, phrases.Sizes(from.Size, to.Size))
 	}
 	return strings.Join(append(parts, d.viaText(g)...), ", ")
 }

@@ -3,6 +3,7 @@ package file
 import (
 	"fmt"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kinds/file/edit"
 	"golem/reconcilers/port"
@@ -57,7 +58,7 @@ func (d *describer) removeBase(layer state.Layer) (effect port.Effect, reason st
 		if d.seen.current.Type == host.File && host.Differs(d.seen.withoutEdits, restored) == "" {
 			return port.EffectForget, "it is the original already"
 		}
-		size := port.BytesText(restored.Size) + ", "
+		size := phrases.BytesText(restored.Size) + ", "
 		if d.redactor.secretNear(layer.Glyph) {
 			size = ""
 		}

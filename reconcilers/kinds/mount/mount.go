@@ -49,8 +49,7 @@ func (mounts) Look(_ context.Context, w *port.World, target string) (Mount, erro
 	return all[target].withExtDefaults(w), err
 }
 
-// Compared returns the fields that decide whether two mounts are equal: those that the kernel reports. It implements
-// single.Comparer.
+// Compared returns the fields that decide whether two mounts are equal: those that the kernel reports.
 func (mounts) Compared(m Mount) any {
 	m.Declared, m.Named, m.Bind = "", "", ""
 	return m

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"golem/internal/lists"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kinds/file"
 	"golem/reconcilers/kit/single"
@@ -50,7 +51,7 @@ func wantOptions(w *port.World, v single.View[Mount], t single.Target[Mount]) (s
 	}
 	if later := slices.Concat(added, dropped); len(later) > 0 {
 		t.Warnings = append(t.Warnings, port.Warning{Argument: "options", Message: fmt.Sprintf(
-			"golem cannot check %s on a mounted file system. The change may count only from the next boot.", port.AndList(later))})
+			"golem cannot check %s on a mounted file system. The change may count only from the next boot.", phrases.AndList(later))})
 	}
 	if found || devices.IsRemote(v.Now.Type) {
 		added = nil // omit unknown options: golem could not revert them on a mount that it did not make, and a network mount would reject them
@@ -208,7 +209,7 @@ func (mounts) Stays(c single.Change[Mount], whole bool) string {
 	_, before := c.To.settings()
 	isRemount := c.From.sameAs(c.To) && c.To.SystemOptions != ""
 	if left := lists.Without(added, before); whole && isRemount && len(left) > 0 {
-		return port.AndList(left) + " may stay until the next boot"
+		return phrases.AndList(left) + " may stay until the next boot"
 	}
 	return ""
 }

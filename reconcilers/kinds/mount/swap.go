@@ -10,6 +10,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"golem/internal/pattern"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/replace"
 	"golem/reconcilers/kinds/file"
@@ -215,7 +216,7 @@ func (swaps) Want(_ context.Context, w *port.World, v single.View[Swap]) (single
 	if size != "" && v.Now.Size != sizeOf(size) {
 		if v.Now.Size > 0 && (v.First() || v.Found.Size == v.Now.Size) {
 			return t, refusal("size", "Path or name is already in use",
-				"%s has swap space of %s that golem did not make. Leave out the size to use it", host.Quoted(v.Resource), port.BytesText(v.Now.Size))
+				"%s has swap space of %s that golem did not make. Leave out the size to use it", host.Quoted(v.Resource), phrases.BytesText(v.Now.Size))
 		}
 		t.To.Size, t.Reason = sizeOf(size), size+", made and put to use"
 		if v.Now.Size > 0 {

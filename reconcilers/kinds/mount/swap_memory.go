@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/mountinfo"
 	"golem/reconcilers/port"
@@ -85,7 +86,7 @@ type swapoffError struct {
 
 func (e *swapoffError) Error() string {
 	text := fmt.Sprintf("%s holds %s of swapped memory. Taking it out of use needs %s of free memory or other swap space, and the host has %s",
-		host.Quoted(e.path), port.BytesText(e.used), port.BytesText(e.needed), port.BytesText(e.free))
+		host.Quoted(e.path), phrases.BytesText(e.used), phrases.BytesText(e.needed), phrases.BytesText(e.free))
 	if e.lacksDisk {
 		return text + ". Its disk has no room for a second swap file. Free some disk space, or stop a service that holds memory"
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/systemd"
@@ -31,7 +32,7 @@ func (t *turn) reviewMisplaced(ctx context.Context, w *port.World, now State) er
 	if t.movesSettings = why == ""; !t.movesSettings {
 		t.warnings = []port.Warning{{Argument: "settings", Standing: true, Message: fmt.Sprintf(
 			"systemd ignores %s, because an older golem wrote it into [Service]. golem leaves the unit as it is, because %s. "+
-				"The next change of the unit moves it to [Unit], so remove the setting or correct the host before that.", port.AndList(lines), why)}}
+				"The next change of the unit moves it to [Unit], so remove the setting or correct the host before that.", phrases.AndList(lines), why)}}
 	}
 	return nil
 }

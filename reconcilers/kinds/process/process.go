@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/replace"
 	"golem/reconcilers/kit/single"
@@ -281,7 +282,7 @@ func (process) Want(ctx context.Context, w *port.World, v single.View[State]) (s
 			return g, err
 		}
 		if len(along) > 0 {
-			g.AddNote("systemd starts " + port.AndList(along) + " with it, which an undo leaves running")
+			g.AddNote("systemd starts " + phrases.AndList(along) + " with it, which an undo leaves running")
 		}
 	}
 	g.Record = &State{}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kit/listing"
 	"golem/reconcilers/port"
@@ -34,7 +35,7 @@ func (t *turn) brief(g *scrolls.Glyph) string {
 		text += " that runs " + host.CommandText(args.command)
 	}
 	if len(args.bundle) > 0 {
-		text += " with a bundle of " + port.Counted(len(args.bundle), "file")
+		text += " with a bundle of " + phrases.Counted(len(args.bundle), "file")
 	}
 	if !args.enabled {
 		text += ", not enabled"
@@ -116,7 +117,7 @@ func (t *turn) removal() string {
 	if slices.ContainsFunc(slices.Collect(maps.Keys(t.old.paths)), isInBundle) {
 		goes = append(goes, "bundle")
 	}
-	text := port.AndList(goes) + " removed; golem created it"
+	text := phrases.AndList(goes) + " removed; golem created it"
 	if len(t.stops()) > 0 {
 		text = "stopped; " + text
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"golem/internal/pattern"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/aptget"
@@ -20,7 +21,7 @@ type conflictError struct {
 }
 
 func (e *conflictError) Error() string {
-	return fmt.Sprintf("%s has this archive with another %s, so apt would refuse all sources", host.Quoted(port.AndList(e.files)), e.option)
+	return fmt.Sprintf("%s has this archive with another %s, so apt would refuse all sources", host.Quoted(phrases.AndList(e.files)), e.option)
 }
 
 // Hint returns advice for the user.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kinds/apt"
 	"golem/reconcilers/kit/ownfile"
@@ -199,7 +200,7 @@ func warnOfLostUpdates(ctx context.Context, w *port.World, g *scrolls.Glyph) []p
 	case err != nil:
 		return []port.Warning{{Message: fmt.Sprintf("golem cannot tell which packages lose their updates with %s: %v.", g.Key, err)}}
 	case len(names) > 0:
-		return []port.Warning{{Message: fmt.Sprintf("Without %s, these packages stay installed and get no more updates: %s.", g.Key, port.AndList(names))}}
+		return []port.Warning{{Message: fmt.Sprintf("Without %s, these packages stay installed and get no more updates: %s.", g.Key, phrases.AndList(names))}}
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/systemd"
@@ -63,7 +64,7 @@ func (Reconciler) Adopt(ctx context.Context, w *port.World, _, name string) (scr
 	case u.File == "masked":
 		return nil, port.Refuse("it is masked by its package, not by anybody here")
 	case len(wakers) > 0:
-		return nil, port.Refuse("it waits for %s to start it; adopt that", port.AndList(wakers))
+		return nil, port.Refuse("it waits for %s to start it; adopt that", phrases.AndList(wakers))
 	}
 	return nil, port.Refuse("it is %s, and %s: there is nothing of it to declare", u.Active, cmp.Or(u.File, "without a file"))
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/systemd"
@@ -83,7 +84,7 @@ func noSystemd(h *host.Host, glyphs []*scrolls.Glyph, gone []port.Gone) (map[*sc
 	why += ". A service is the state of a unit of systemd. " + port.TryForImage
 	mistakes := port.MistakesOfAll(glyphs, "unit", "Service needs a live host", why)
 	if len(gone) > 0 {
-		return nil, mistakes, port.WithHint(fmt.Sprintf("restore %s: this host does not run systemd now", gone[0].Key), "in an image's build, add --for-image")
+		return nil, mistakes, phrases.WithHint(fmt.Sprintf("restore %s: this host does not run systemd now", gone[0].Key), "in an image's build, add --for-image")
 	}
 	return nil, mistakes, nil
 }

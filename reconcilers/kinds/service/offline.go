@@ -3,6 +3,7 @@ package service
 import (
 	"errors"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/kit/programs"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/systemd"
@@ -53,5 +54,5 @@ func requireSystemctl(w *port.World, t *port.Turn) error {
 		return programs.Await(w, t, programs.NotFound("unit", "systemctl"))
 	}
 	cause := &port.AttrError{Attr: "unit", Summary: "Program not found", Err: errors.New("this machine has no systemctl, which sets a unit's links in a file tree")}
-	return &port.UnavailableError{Err: port.WrapWithHint(cause, "install the package systemd here, or declare the link that enabling makes")}
+	return &port.UnavailableError{Err: phrases.WrapWithHint(cause, "install the package systemd here, or declare the link that enabling makes")}
 }

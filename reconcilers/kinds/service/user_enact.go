@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"golem/internal/lists"
+	"golem/internal/phrases"
 	"golem/reconcilers/kit/single"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/systemd"
@@ -125,7 +126,7 @@ func relinkUserUnit(ctx context.Context, w *port.World, m *systemd.Manager, now,
 	}
 	u, err := m.Inspect(ctx, w, id)
 	if err == nil && (u.File == "enabled") != to.Enabled {
-		err = port.WithHint(fmt.Sprintf("%s %s: it is %s afterwards", verb, m.Label(id), cmp.Or(u.File, "without a file")),
+		err = phrases.WithHint(fmt.Sprintf("%s %s: it is %s afterwards", verb, m.Label(id), cmp.Or(u.File, "without a file")),
 			"a unit needs a section [Install] to be enabled; one that is enabled for all users can only be masked")
 	}
 	return err

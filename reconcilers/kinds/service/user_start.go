@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"golem/internal/lists"
+	"golem/internal/phrases"
 	"golem/reconcilers/kit/single"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/systemd"
@@ -22,7 +23,7 @@ func stopUserUnits(ctx context.Context, w *port.World, m *systemd.Manager, ids [
 	}
 	if busy := slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return !isBusy(found[id]) }); len(busy) > 0 {
 		if err := m.Change(ctx, w, append([]string{"stop", "--"}, busy...)...); err != nil {
-			return fmt.Errorf("stop %s: %w", m.Label(port.AndList(busy)), err)
+			return fmt.Errorf("stop %s: %w", m.Label(phrases.AndList(busy)), err)
 		}
 		if found, err = m.FindAll(ctx, w, ids...); err != nil {
 			return err

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"golem/internal/lists"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kit/single"
 	"golem/reconcilers/port"
@@ -173,8 +174,8 @@ func describeUserUnit(now, to userUnit) (effect port.Effect, reason string) {
 		{now.Enabled && !to.Enabled, "disable", "disabled"},
 		{!now.Running && to.Running, "start", "stopped → running"},
 		{now.up() && !to.up(), "stop", "running → stopped"},
-		{!now.up() && len(lists.Without(now.Others, to.Others)) > 0 && !to.Running, "stop", "stops " + port.AndList(lists.Without(now.Others, to.Others))},
-		{now.Running && len(lists.Without(to.Others, now.Others)) > 0, "start", "starts " + port.AndList(lists.Without(to.Others, now.Others))},
+		{!now.up() && len(lists.Without(now.Others, to.Others)) > 0 && !to.Running, "stop", "stops " + phrases.AndList(lists.Without(now.Others, to.Others))},
+		{now.Running && len(lists.Without(to.Others, now.Others)) > 0, "start", "starts " + phrases.AndList(lists.Without(to.Others, now.Others))},
 	} {
 		if fact.holds {
 			facts, effect = append(facts, fact.text), port.Effect(fact.effect)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/replace"
 	"golem/reconcilers/port"
@@ -184,7 +185,7 @@ func (t *turn) reopenKeys(closed *closedUser) {
 	t.removeUndeclaredKeys()
 	t.said, t.to.MadeSSH = said, madeSSH
 	if t.to.Keys != nil && !sameKeys(t.to.Keys, t.v.Now.Keys) {
-		t.say("%s in %s again", port.Counted(len(keyLines(*t.to.Keys)), "key"), host.Quoted(file))
+		t.say("%s in %s again", phrases.Counted(len(keyLines(*t.to.Keys)), "key"), host.Quoted(file))
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/replace"
 	"golem/reconcilers/port"
@@ -176,9 +177,9 @@ func (t *turn) authorizedKeys() error {
 		t.addKey(key, old)
 	}
 	if added > 0 {
-		t.say("%s in %s", port.Counted(added, "key"), host.Quoted(file))
+		t.say("%s in %s", phrases.Counted(added, "key"), host.Quoted(file))
 		if replaced > 0 {
-			t.say("in place of %s of the same key with other options", port.Counted(replaced, "line"))
+			t.say("in place of %s of the same key with other options", phrases.Counted(replaced, "line"))
 		}
 		t.setKeysTime()
 	}
@@ -251,7 +252,7 @@ func (t *turn) removeKeys(keys []string) {
 	if gone == 0 {
 		return
 	}
-	t.say("%s removed", port.Counted(gone, "key"))
+	t.say("%s removed", phrases.Counted(gone, "key"))
 	found := t.foundKeys().Keys
 	if *t.to.Keys == "" && found == nil {
 		t.to.Keys, t.to.MadeSSH = nil, false

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kit/single"
 	"golem/reconcilers/port"
@@ -119,7 +120,7 @@ func warnOfDeclaredUnits(w *port.World, c single.Change[linger]) []port.Warning 
 	}
 	return []port.Warning{{Argument: "linger", Message: fmt.Sprintf(
 		`Without linger, golem cannot keep %s running, and fails while %s is logged out. Write linger = true, or remove state = "running".`,
-		port.AndList(keys), c.Resource)}}
+		phrases.AndList(keys), c.Resource)}}
 }
 
 // Halt runs at the start of an undo, and disables systemd's linger for the user if the undone change had enabled it.
@@ -153,7 +154,7 @@ func restoreUnits(ctx context.Context, w *port.World, c single.Change[linger], a
 	extra := slices.DeleteFunc(active, func(id string) bool { return slices.Contains(c.To.units(), id) })
 	if c.Undo && alone && len(extra) > 0 {
 		if err := m.Change(ctx, w, append([]string{"stop", "--"}, extra...)...); err != nil {
-			return fmt.Errorf("stop %s: %w", m.Label(port.AndList(extra)), err)
+			return fmt.Errorf("stop %s: %w", m.Label(phrases.AndList(extra)), err)
 		}
 	}
 	var failures []error

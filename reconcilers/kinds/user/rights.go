@@ -5,6 +5,7 @@ import (
 	"path"
 	"slices"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/replace"
 	"golem/reconcilers/port"
@@ -81,7 +82,7 @@ func revokedText(files []replace.PathNode) string {
 	if len(files) == 0 {
 		return ""
 	}
-	return "; golem backups will keep " + port.AndList(quotedPaths(files)) + ", which golem removes"
+	return "; golem backups will keep " + phrases.AndList(quotedPaths(files)) + ", which golem removes"
 }
 
 // storeRevoked backs up the key, crontab and linger files that a step removes.

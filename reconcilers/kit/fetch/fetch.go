@@ -19,6 +19,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/replace"
 	"golem/reconcilers/port"
@@ -210,7 +211,7 @@ func fetch(ctx context.Context, w *port.World, link, file, sum string) error {
 		return down
 	}
 	if answer.ContentLength > 0 {
-		defer Busy(w.Host, "download", name, port.BytesText(answer.ContentLength))()
+		defer Busy(w.Host, "download", name, phrases.BytesText(answer.ContentLength))()
 	}
 	if err := roomFor(filepath.Dir(file), answer.ContentLength); err != nil {
 		return &DownloadError{Err: err, Final: true}
@@ -264,10 +265,10 @@ func withoutURL(err error) error {
 // roomFor refuses a download that its file system has no room for.
 func roomFor(dir string, size int64) error {
 	if size > maxDownload {
-		return fmt.Errorf("it has %s, more than golem downloads", port.BytesText(size))
+		return fmt.Errorf("it has %s, more than golem downloads", phrases.BytesText(size))
 	}
 	if free, known := freeIn(dir); known && free < size {
-		text := fmt.Sprintf("it has %s, and only %s are free in %s", port.BytesText(size), port.BytesText(free), dir)
+		text := fmt.Sprintf("it has %s, and only %s are free in %s", phrases.BytesText(size), phrases.BytesText(free), dir)
 		return &room.Error{Dir: dir, Size: size, Free: free, Text: text}
 	}
 	return nil
@@ -295,7 +296,7 @@ func write(file string, body io.Reader, sum string) error {
 	}
 	if has := hex.EncodeToString(h.Sum(nil)); has != sum {
 		const hint = "nothing of it was used; sha256 must be that of the very file behind the URL"
-		mismatch := fmt.Errorf("what came (%s) has the sha256 %s, not %s", port.BytesText(n), has, sum)
+		mismatch := fmt.Errorf("what came (%s) has the sha256 %s, not %s", phrases.BytesText(n), has, sum)
 		return &DownloadError{Err: mismatch, Final: true, HasAnswer: true, hint: hint}
 	}
 	return nil

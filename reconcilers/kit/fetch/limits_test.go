@@ -15,6 +15,7 @@ import (
 	"strings"
 	"testing"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
@@ -53,7 +54,7 @@ func TestADownloadTrustsACertificateInstalledEarlierInTheRun(t *testing.T) {
 func TestADownloadThatGetsA404SuggestsCheckingTheURL(t *testing.T) {
 	server := httptest.NewServer(http.NotFoundHandler())
 	defer server.Close()
-	if hint := port.HintOf(fetchEmpty(t, server.URL)); !strings.Contains(hint, "check the URL") {
+	if hint := phrases.HintOf(fetchEmpty(t, server.URL)); !strings.Contains(hint, "check the URL") {
 		t.Errorf("the hint is %q", hint)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
@@ -78,5 +79,5 @@ func countLines(diff string) string {
 	if removed+added == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s %s removed, %d added\n", port.ListingIndent, port.Counted(removed, "line"), added)
+	return fmt.Sprintf("%s %s removed, %d added\n", port.ListingIndent, phrases.Counted(removed, "line"), added)
 }

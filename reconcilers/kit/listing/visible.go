@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -127,9 +128,9 @@ func (v visibility) placeholder(lines int) string {
 		verb, pronoun = "is", "it"
 	}
 	if v == hiddenAsKey {
-		return "(" + port.Counted(lines, "line") + " of a private key " + verb + " hidden)"
+		return "(" + phrases.Counted(lines, "line") + " of a private key " + verb + " hidden)"
 	}
-	return "(" + port.Counted(lines, "line") + " " + verb + " hidden; --show-sensitive shows " + pronoun + ")"
+	return "(" + phrases.Counted(lines, "line") + " " + verb + " hidden; --show-sensitive shows " + pronoun + ")"
 }
 
 // HiddenLines returns the lines of a text that the filter hides, so that messages can be kept from quoting them.

@@ -8,6 +8,7 @@ import (
 	"context"
 	"fmt"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/replace"
 	"golem/reconcilers/kit/place"
@@ -63,7 +64,7 @@ func (f File) Refuse(w *port.World, path string, own scrolls.Key) error {
 		}
 	}
 	if f.Node.Type != host.Absent && (!f.There() || f.Node.Size > host.InlineSize) {
-		return fmt.Errorf("%s is a %s of %s, not a small file. Move it away first", host.Quoted(path), f.Node.Type, port.BytesText(f.Node.Size))
+		return fmt.Errorf("%s is a %s of %s, not a small file. Move it away first", host.Quoted(path), f.Node.Type, phrases.BytesText(f.Node.Size))
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/replace"
 	"golem/reconcilers/port"
@@ -217,7 +218,7 @@ func CheckRoom(w *port.World, fd int, r *replace.Replacement) error {
 		return nil // the free space is unknown, so let the write try
 	}
 	if free := int64(st.Bavail) * int64(st.Bsize); st.Blocks > 0 && free < r.To.Size {
-		return fmt.Errorf("write %s: no room for %s, only %s free", host.Quoted(r.Path), port.BytesText(r.To.Size), port.BytesText(free))
+		return fmt.Errorf("write %s: no room for %s, only %s free", host.Quoted(r.Path), phrases.BytesText(r.To.Size), phrases.BytesText(free))
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
@@ -43,7 +44,7 @@ func Missing(program string, err error) *MissingError {
 func NotFound(attr, program string) *MissingError {
 	e := Missing(program, notFound(attr, program))
 	if len(e.Packages) > 0 {
-		e.Err = port.WrapWithHint(e.Err, e.advice())
+		e.Err = phrases.WrapWithHint(e.Err, e.advice())
 	}
 	return e
 }
@@ -122,5 +123,5 @@ func (e *MissingError) withAdviceOnOrder(w *port.World) error {
 	if len(e.Packages) == 0 || !port.IsPackageDeclared(w, e.Packages[0]) {
 		return e.Err
 	}
-	return port.WrapWithHint(e.Err, e.block()+" is declared, but this run does not install it before this glyph")
+	return phrases.WrapWithHint(e.Err, e.block()+" is declared, but this run does not install it before this glyph")
 }

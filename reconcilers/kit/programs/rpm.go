@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/rpm"
@@ -19,7 +20,7 @@ func (e *MissingError) On(h *host.Host) *MissingError {
 	if mistake, ok := errors.AsType[*port.AttrError](e.Err); ok { // its text may have the advice for apt
 		own.Err = notFound(mistake.Attr, e.Program)
 	}
-	own.Err = port.WrapWithHint(own.Err, own.advice())
+	own.Err = phrases.WrapWithHint(own.Err, own.advice())
 	return own
 }
 

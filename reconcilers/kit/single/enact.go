@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/state"
@@ -127,7 +128,7 @@ func words(value any) string {
 		for _, one := range v {
 			all = append(all, words(one))
 		}
-		return port.AndList(all)
+		return phrases.AndList(all)
 	case map[string]any:
 		var parts []string
 		for _, name := range slices.Sorted(maps.Keys(v)) {

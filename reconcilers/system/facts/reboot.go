@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
@@ -39,5 +40,5 @@ func (r *Reboot) Sentence() string {
 	case len(r.Packages) == 0:
 		return "This host wants a reboot."
 	}
-	return "This host wants a reboot, for " + port.AndList(r.Packages) + "."
+	return "This host wants a reboot, for " + phrases.AndList(r.Packages) + "."
 }

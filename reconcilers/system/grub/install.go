@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/rootfs"
-	"golem/reconcilers/port"
 	"golem/reconcilers/system/dpkg"
 )
 
@@ -76,7 +76,7 @@ func CheckDisks(h *host.Host, upgraded []string) error {
 	}
 	for _, d := range readDisks(root) {
 		if root.Lacks(d.Name) {
-			return port.WithHint("grub-pc would install GRUB on "+host.Quoted(d.Name)+", which does not exist",
+			return phrases.WithHint("grub-pc would install GRUB on "+host.Quoted(d.Name)+", which does not exist",
 				"choose the disks with dpkg-reconfigure grub-pc, or add --exclude 'grub*'")
 		}
 	}

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 )
 
 // The kinds of Failure, each with the content of its Message.
@@ -57,7 +57,7 @@ func (f *Failure) cause() string {
 	case Unknown:
 		return "no repository has a package " + f.Want
 	case NoVersion:
-		return fmt.Sprintf("no repository has that version of %s; there is %s", f.Want, port.AndList(strings.Fields(message)))
+		return fmt.Sprintf("no repository has that version of %s; there is %s", f.Want, phrases.AndList(strings.Fields(message)))
 	case Excluded:
 		return "a versionlock, an exclude or a module stream hides the package " + f.Want + ", or that version of it"
 	case Unresolvable:
@@ -112,7 +112,7 @@ func DeadText(ids []string) string {
 	if len(ids) == 1 {
 		return "the repository " + ids[0] + " cannot be read"
 	}
-	return "the repositories " + port.AndList(ids) + " cannot be read"
+	return "the repositories " + phrases.AndList(ids) + " cannot be read"
 }
 
 // DeadHint returns the next step after DeadText.

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"golem/reconcilers/port"
+	"golem/internal/phrases"
 )
 
 // Reserve is the free space, in bytes, that golem leaves on a file system.
@@ -48,7 +48,7 @@ func (e *Error) Reserved() int64 { return int64(cmp.Or(e.Margin, Reserve)) }
 
 func (e *Error) Error() string {
 	margin := e.Reserved()
-	free, needed := port.BytesText(e.Free), port.BytesText(e.Size+margin)
+	free, needed := phrases.BytesText(e.Free), phrases.BytesText(e.Size+margin)
 	switch {
 	case e.Text != "":
 		return e.Text
@@ -57,7 +57,7 @@ func (e *Error) Error() string {
 	case e.Dir == "":
 		return fmt.Sprintf("the host has %s of memory available, and needs %s", free, needed)
 	case e.Size == 0:
-		return fmt.Sprintf("there is no room in %s: golem leaves the last %s free", e.Dir, port.BytesText(margin))
+		return fmt.Sprintf("there is no room in %s: golem leaves the last %s free", e.Dir, phrases.BytesText(margin))
 	}
 	return fmt.Sprintf("there is no room in %s: it has %s free, and needs %s", e.Dir, free, needed)
 }

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/proc"
-	"golem/reconcilers/port"
 	"golem/state"
 )
 
@@ -86,9 +86,9 @@ func (l List) HasContainer(id string) bool {
 func (l List) String() string {
 	names, containers := l.Split()
 	if len(containers) > 0 {
-		names = append(names, port.Counted(len(containers), "container"))
+		names = append(names, phrases.Counted(len(containers), "container"))
 	}
-	return port.AndList(names)
+	return phrases.AndList(names)
 }
 
 // ByBackup returns the units that a running backup or restore has stopped, and a text that also counts the containers.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/readback"
@@ -124,7 +125,7 @@ func (m *Manager) ResetFailed(ctx context.Context, w *port.World, ids ...string)
 		return nil
 	}
 	if err := m.Change(ctx, w, append([]string{"reset-failed", "--"}, ids...)...); err != nil {
-		return fmt.Errorf("reset the failure of %s: %w", m.Label(port.AndList(ids)), err)
+		return fmt.Errorf("reset the failure of %s: %w", m.Label(phrases.AndList(ids)), err)
 	}
 	return nil
 }

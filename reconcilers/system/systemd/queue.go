@@ -12,6 +12,7 @@ import (
 	"slices"
 	"sync"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
@@ -91,7 +92,7 @@ func queueOf(ctx context.Context, h *host.Host) (*actionQueue, error) {
 		err = json.Unmarshal(text, &left)
 	}
 	if err != nil {
-		return nil, port.WrapWithHint(host.Wrap(err, "read the queued actions in", file), "delete that file, and restart its units yourself")
+		return nil, phrases.WrapWithHint(host.Wrap(err, "read the queued actions in", file), "delete that file, and restart its units yourself")
 	}
 	h.Trace.Lose(errors.New("actions on units are queued"))
 	for _, a := range left {

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
@@ -177,7 +178,7 @@ func idsOf(units []port.StartedUnit) []string {
 func someOf(ids []string) string {
 	const named = 3
 	if len(ids) <= named {
-		return port.AndList(ids)
+		return phrases.AndList(ids)
 	}
 	return fmt.Sprintf("%s and %d more", strings.Join(ids[:named-1], ", "), len(ids)-named+1)
 }

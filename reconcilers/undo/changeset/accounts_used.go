@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/pathclass"
 	"golem/reconcilers/port"
@@ -82,7 +83,7 @@ func (pl *planner) whyStays(a Account, number int) (why, heir string) {
 			return "golem cannot tell who joined it: " + err.Error(), ""
 		}
 		if len(joined) > 0 {
-			return port.AndList(joined) + " joined it", ""
+			return phrases.AndList(joined) + " joined it", ""
 		}
 	}
 	for _, u := range all { // if another program's file needs the account, check again when that program is undone

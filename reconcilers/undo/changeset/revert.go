@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
@@ -196,7 +197,7 @@ func clashText(one, many string, names []string) string {
 	case len(names) > most:
 		names = append(names[:most:most], fmt.Sprintf("%d more", len(names)-most))
 	}
-	return many + " " + port.AndList(names)
+	return many + " " + phrases.AndList(names)
 }
 
 // Undone reports whether the change p has been completely reverted in now, the path's current state.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/pathclass"
 	"golem/reconcilers/port"
@@ -26,7 +27,7 @@ func (r *Return) Summary() string {
 	}
 	var gone, parts []string
 	if files > 0 {
-		gone = append(gone, port.Counted(files, "file"))
+		gone = append(gone, phrases.Counted(files, "file"))
 	}
 	if dirs == 1 {
 		gone = append(gone, "1 directory")
@@ -34,10 +35,10 @@ func (r *Return) Summary() string {
 		gone = append(gone, fmt.Sprintf("%d directories", dirs))
 	}
 	if len(gone) > 0 {
-		parts = append(parts, "removes "+port.AndList(gone))
+		parts = append(parts, "removes "+phrases.AndList(gone))
 	}
 	if len(back) > 0 {
-		parts = append(parts, fmt.Sprintf("restores %s (%s)", port.Counted(len(back), "original"), port.SomeNames(back)))
+		parts = append(parts, fmt.Sprintf("restores %s (%s)", phrases.Counted(len(back), "original"), port.SomeNames(back)))
 	}
 	switch {
 	case len(parts) > 0:
@@ -62,7 +63,7 @@ func (r *Return) DataText() string {
 	if len(data) > maxStays {
 		all = append(all, fmt.Sprintf("%d more", len(data)-maxStays))
 	}
-	return port.AndList(all)
+	return phrases.AndList(all)
 }
 
 // Detail formats the data's size, or explains why no size is known.
@@ -73,7 +74,7 @@ func (d Data) Detail() string {
 	case d.Unseen != "":
 		return "not read: " + d.Unseen
 	}
-	return port.BytesText(d.Size)
+	return phrases.BytesText(d.Size)
 }
 
 // maxStays limits how many of the accounts, lines and paths that an undo leaves behind are listed in a plan.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/state"
@@ -135,7 +136,7 @@ func (s *Search) checkRecords(m state.MovedDir, marks []mark) error {
 	for _, k := range marks {
 		if k.proves || !s.isAt(k, m.Path(k.path)) {
 			cause := fmt.Sprintf("%s is not what golem left at %s", host.Quoted(m.Path(k.path)), host.Quoted(k.path))
-			return port.WithHint(cause, "finish the move, with the owners of the files")
+			return phrases.WithHint(cause, "finish the move, with the owners of the files")
 		}
 	}
 	return nil

@@ -12,6 +12,7 @@ import (
 	"maps"
 	"slices"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -169,6 +170,6 @@ func (s *Search) stop(m state.MovedDir, why error) error {
 		return nil
 	}
 	err := fmt.Errorf("follow %s, which was a directory and is a link now: %w", host.Quoted(m.Link), why)
-	hint := cmp.Or(port.HintOf(why), "put the directory back") + "; or give up the undo of the glyphs there with golem state forget"
-	return &port.UnavailableError{Keys: keys, Err: port.WrapWithHint(err, hint)}
+	hint := cmp.Or(phrases.HintOf(why), "put the directory back") + "; or give up the undo of the glyphs there with golem state forget"
+	return &port.UnavailableError{Keys: keys, Err: phrases.WrapWithHint(err, hint)}
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/e2e/steady"
 	"golem/reconcilers/testkit/applytest"
 	"golem/scrolls"
@@ -154,7 +155,7 @@ func TestChangesInAMovedDirectoryCanBeRolledBack(t *testing.T) {
 	}
 	w.CheckJournal(t)
 	w.destroyGivesTheTwin()
-	if r, err := w.ApplyAs(t.Context(), apply.Options{Lineage: "run", Back: &apply.Back{To: 1}}, nil); err != nil || r.Partial() {
+	if r, err := w.ApplyAs(t.Context(), apply.Options{Lineage: "run", Back: &revisions.Back{To: 1}}, nil); err != nil || r.Partial() {
 		t.Fatal(err, applytest.Failures(r))
 	}
 	if diff := applytest.Compare(moved, w.Fingerprint(t, false)); diff != "" {

@@ -6,6 +6,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/mountinfo"
 	"golem/reconcilers/port"
@@ -28,7 +29,7 @@ func (s *Search) followLink(m state.MovedDir, link host.Node, marks []mark) (sta
 		return m, foreignError{fmt.Errorf("the link belongs to %s, and golem follows only a link of root", w.Host.UserName(link.UID))}
 	}
 	if !answers(w.Host, m.Link) {
-		return m, port.WithHint(host.Quoted(string(link.Target))+" does not answer", "see to its file system")
+		return m, phrases.WithHint(host.Quoted(string(link.Target))+" does not answer", "see to its file system")
 	}
 	at, err := w.Resolve(m.Link, true)
 	if err != nil {
@@ -46,11 +47,11 @@ func (s *Search) followLink(m state.MovedDir, link host.Node, marks []mark) (sta
 	}
 	switch {
 	case target.Type == host.Absent:
-		return m, port.WithHint(name+" is not there", "mount its disk, or correct the link")
+		return m, phrases.WithHint(name+" is not there", "mount its disk, or correct the link")
 	case target.Type != host.Dir:
 		return m, foreignError{fmt.Errorf("%s is no directory", name)}
 	case !target.Mount && awaitsMount(w, m, fstab):
-		return m, port.WithHint(name+" is empty, and its disk is not mounted", "mount the disk")
+		return m, phrases.WithHint(name+" is empty, and its disk is not mounted", "mount the disk")
 	case m.To == m.From || len(marks) == 0:
 		m.To = m.From
 		return m, nil

@@ -6,9 +6,9 @@ import (
 	"regexp"
 	"slices"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/replace"
-	"golem/reconcilers/port"
 	"golem/reconcilers/system/dpkg"
 )
 
@@ -129,7 +129,7 @@ func (in *inquiry) nameLeftovers() (renamed bool, err error) {
 	case len(names) == 1:
 		in.remark(names[0] + " stays")
 	case len(names) > 1:
-		in.remark(port.AndList(names) + " stay")
+		in.remark(phrases.AndList(names) + " stay")
 	}
 	return renamed, nil
 }

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/passwd"
@@ -62,7 +63,7 @@ func Text(all []Use) string {
 		reasons = append(reasons, u.Why)
 	}
 	if len(all) > few {
-		reasons = append(reasons, port.Counted(len(all)-few, "more use"))
+		reasons = append(reasons, phrases.Counted(len(all)-few, "more use"))
 	}
 	return strings.Join(reasons, ", ")
 }

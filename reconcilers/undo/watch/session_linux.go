@@ -17,8 +17,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host/linux"
-	"golem/reconcilers/port"
 )
 
 // markVariable is in the environment of a watched command. It identifies the processes that the command leaves running.
@@ -175,7 +175,7 @@ func (s *session) supervise(socket, notify *os.File) error {
 		}
 		s.unlogged = said[0] != reportLogged
 		if size > 1 {
-			return port.WithHint(string(said[1:size]), "check that disk for errors (dmesg) and free space (df), then run golem again")
+			return phrases.WithHint(string(said[1:size]), "check that disk for errors (dmesg) and free space (df), then run golem again")
 		}
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"golem/internal/pattern"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
@@ -21,7 +22,7 @@ func RebootInhibited(ctx context.Context, h *host.Host) error {
 		"org.freedesktop.login1", "/org/freedesktop/login1", "org.freedesktop.login1.Manager", "ListInhibitors",
 	}})
 	if err != nil && hasStoredBlock(h) {
-		return port.WrapWithHint(fmt.Errorf("reboot: a program blocks a shutdown, and logind does not say which: %w", err),
+		return phrases.WrapWithHint(fmt.Errorf("reboot: a program blocks a shutdown, and logind does not say which: %w", err),
 			"run the command again when that program has ended; see "+storedLocks)
 	}
 	if err != nil {
@@ -36,7 +37,7 @@ func RebootInhibited(ctx context.Context, h *host.Host) error {
 	for _, lock := range answer.Data[0] {
 		what, who, why, mode := lock[0], lock[1], lock[2], lock[3]
 		if strings.Contains(what, "shutdown") && strings.HasPrefix(mode, "block") {
-			return port.WithHint(fmt.Sprintf("reboot: %q blocks a shutdown: %q", who, why),
+			return phrases.WithHint(fmt.Sprintf("reboot: %q blocks a shutdown: %q", who, why),
 				"run the command again when that program has ended; see systemd-inhibit --list")
 		}
 	}

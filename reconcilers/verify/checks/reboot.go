@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 	"golem/reconcilers/system/systemd"
 )
 
@@ -26,7 +26,7 @@ func CanReboot(h *host.Host) error {
 	default:
 		return nil
 	}
-	return port.WithHint("--reboot: "+why, "run the command without --reboot")
+	return phrases.WithHint("--reboot: "+why, "run the command without --reboot")
 }
 
 // Reboot asks systemd to reboot the host, and returns once the shutdown has begun.

@@ -10,10 +10,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/linux"
 	"golem/reconcilers/host/selinux"
-	"golem/reconcilers/port"
 	"golem/reconcilers/system/systemd"
 )
 
@@ -74,7 +74,7 @@ func PrepareCopy(ctx context.Context, h *host.Host, name, program string) error 
 	if failed, ok := errors.AsType[*host.CommandError](err); ok && failed.Code > 0 && failed.Message == "" {
 		err = fmt.Errorf("%s failed", unit)
 	}
-	return port.WrapWithHint(fmt.Errorf("systemd cannot run golem's copy %s: %w", host.Quoted(program), err),
+	return phrases.WrapWithHint(fmt.Errorf("systemd cannot run golem's copy %s: %w", host.Quoted(program), err),
 		"let systemd run programs in "+host.Quoted(path.Dir(program))+": look for the mount option noexec, and for denials of SELinux "+
 			"or fapolicyd; journalctl -u "+unit+" has the cause")
 }

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 	"golem/reconcilers/system/configtest"
 )
 
@@ -111,7 +111,7 @@ func unseen(h *host.Host, results []result, ofUnits error) (sentences []string) 
 		}
 	}
 	for _, why := range slices.Sorted(maps.Keys(checks)) {
-		sentences = append(sentences, fmt.Sprintf("golem could not check %s: %s.", port.AndList(checks[why]), why))
+		sentences = append(sentences, fmt.Sprintf("golem could not check %s: %s.", phrases.AndList(checks[why]), why))
 	}
 	return sentences
 }

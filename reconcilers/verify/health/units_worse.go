@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/dpkg"
@@ -70,10 +71,10 @@ func (c *comparison) worseUnits(ctx context.Context) (worse []Failure, notes []s
 		}
 	}
 	if len(stopped) > 0 {
-		notes = []string{port.AndList(stopped) + " stopped cleanly during this run, which does not count as a failure."}
+		notes = []string{phrases.AndList(stopped) + " stopped cleanly during this run, which does not count as a failure."}
 	}
 	if len(disabled) > 0 {
-		notes = append(notes, "A boot would no longer start "+port.AndList(disabled)+".")
+		notes = append(notes, "A boot would no longer start "+phrases.AndList(disabled)+".")
 	}
 	return worse, notes, nil
 }

@@ -6,12 +6,13 @@ import (
 	"strings"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/plan"
 )
 
 // optionsOf reads a command like "golem rollback --data-from 3 --target shop".
 func optionsOf(command string) apply.Options {
-	back, words := &apply.Back{WithData: true}, strings.Fields(command)
+	back, words := &revisions.Back{WithData: true}, strings.Fields(command)
 	var targets []string
 	for i, word := range words {
 		switch word {
@@ -44,7 +45,7 @@ func (s *shop) planOf(command string) *plan.Plan {
 // wayBack returns the command that golem status prints, or "".
 func (s *shop) wayBack() (command string) {
 	s.must(s.On(nil, func(o apply.Options) (err error) {
-		_, command, err = apply.FindWayBack(o.Host, o.Journal, "run")
+		_, command, err = revisions.FindWayBack(o.Host, o.Journal, "run")
 		return err
 	}))
 	return command

@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/reconcilers/port"
 	"golem/reconcilers/testkit/applytest"
 )
@@ -50,8 +51,8 @@ func (l *life) step(t *rapid.T) []string {
 		l.isBlocked = false
 		return l.restore(rapid.IntRange(0, len(h.Checkpoints)-1).Draw(t, "checkpoint"))
 	case "rollback":
-		r, err := l.run(apply.Options{Back: &apply.Back{}})
-		if !errors.As(err, new(*apply.NoTargetError)) {
+		r, err := l.run(apply.Options{Back: &revisions.Back{}})
+		if !errors.As(err, new(*revisions.NoTargetError)) {
 			l.must(err)
 		}
 		l.isBlocked = false

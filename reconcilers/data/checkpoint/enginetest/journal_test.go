@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"golem/apply"
+	"golem/apply/admin"
 	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/data/history"
 	"golem/reconcilers/testkit/applytest"
@@ -29,9 +30,9 @@ func (s *shop) prune(withSecrets bool) {
 	s.must(s.On(nil, func(o apply.Options) error {
 		_, err := history.KeepRevisions(o.Journal, checkpoint.StoreOn(o.Host))
 		if err == nil && withSecrets {
-			_, _, err = apply.PruneSecrets(o.Journal, time.Now())
+			_, _, err = admin.PruneSecrets(o.Journal, time.Now())
 		} else if err == nil {
-			_, err = apply.Prune(o.Journal, time.Now(), 1)
+			_, err = admin.Prune(o.Journal, time.Now(), 1)
 		}
 		return err
 	}))

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/reconcilers/testkit/applytest"
 )
 
@@ -24,7 +25,7 @@ func (s *shop) drawRun(t *rapid.T, version string) func() (*apply.Report, error)
 		from := all[rapid.IntRange(0, len(all)-1).Draw(t, "checkpoint")].Revision
 		return func() (*apply.Report, error) { return s.rollBack(from) }
 	case run == "rollback":
-		return func() (*apply.Report, error) { return s.run(apply.Options{Back: &apply.Back{}}) }
+		return func() (*apply.Report, error) { return s.run(apply.Options{Back: &revisions.Back{}}) }
 	}
 	return func() (*apply.Report, error) { return s.rollBack(0) }
 }
@@ -34,7 +35,7 @@ func (s *shop) drawRun(t *rapid.T, version string) func() (*apply.Report, error)
 func (s *shop) runWithKills(t *rapid.T, run func() (*apply.Report, error)) (wasDown bool) {
 	work := func() {
 		r, err := run()
-		if err != nil && !errors.As(err, new(*apply.NoTargetError)) {
+		if err != nil && !errors.As(err, new(*revisions.NoTargetError)) {
 			t.Fatalf("the run ends with an error: %v", err)
 		}
 		t.Logf("%v %s %q: %s", err, r.Outcome, r.Notes, s.state())

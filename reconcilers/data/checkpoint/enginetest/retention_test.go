@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/reconcilers/host"
 	"golem/reconcilers/testkit/applytest"
 )
@@ -77,7 +78,7 @@ func TestARollbackDoesNotDeleteTheOldCheckpointThatItRecommends(t *testing.T) {
 	s.mustUpdate("3")
 	s.mustUpdate("4")
 	s.clockShift = 8 * day
-	r, err := s.run(apply.Options{Back: &apply.Back{To: 1}})
+	r, err := s.run(apply.Options{Back: &revisions.Back{To: 1}})
 	s.succeeds(r, err)
 	says(t, r.Notes, "run: golem rollback --data-from 2]")
 	s.succeeds(s.rollBack(2))
@@ -155,7 +156,7 @@ func TestAfterAFailedMigrationStatusAndAPlainRollbackNameTheWayBack(t *testing.T
 	}
 	s.fails(s.update("3-" + halfway))
 	says(t, s.wayBack()+".", "golem rollback --data.")
-	r, err := s.run(apply.Options{Back: &apply.Back{}})
+	r, err := s.run(apply.Options{Back: &revisions.Back{}})
 	s.must(err)
 	says(t, r.Notes, "run: golem rollback --data]")
 	s.succeeds(s.rollBack(0))

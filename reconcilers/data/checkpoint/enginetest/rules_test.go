@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/testkit/applytest"
@@ -49,7 +50,7 @@ func TestRepeatingARollbackChangesNothingAndDataFromUndoesIt(t *testing.T) {
 func TestAPlainRollbackLeavesTheDataAndNamesTheCommandForIt(t *testing.T) {
 	t.Parallel()
 	s := updatedShop(t, newUnit)
-	r, err := s.run(apply.Options{Back: &apply.Back{}})
+	r, err := s.run(apply.Options{Back: &revisions.Back{}})
 	s.succeeds(r, err)
 	says(t, r.Notes, "sets aside everything that was written since", "run: golem rollback --data]")
 	s.wantState("code 1, schema 2, [row000 row001]")
@@ -153,7 +154,7 @@ func TestThePlanNamesALaterUpdateThatIsUndoneWithoutItsData(t *testing.T) {
 	wiki := applytest.Command("wiki", "run", "migrate", "checkpoint", []any{"/srv/wiki"})
 	s.succeeds(s.run(apply.Options{Scroll: applytest.Once(append(s.scrollOf("2").Leaves[0].Glyphs, wiki)...)}))
 	planText := func() (text string) {
-		_, err := s.run(apply.Options{Back: &apply.Back{WithData: true, DataFrom: 2}, Approve: func(p *plan.Plan) (bool, error) {
+		_, err := s.run(apply.Options{Back: &revisions.Back{WithData: true, DataFrom: 2}, Approve: func(p *plan.Plan) (bool, error) {
 			text = strings.Join(strings.Fields(applytest.PlanText(t, p)), " ")
 			return false, nil
 		}})
@@ -174,7 +175,7 @@ func TestTheCommandThatUndoesARollbackNamesOneOfSeveralScrolls(t *testing.T) {
 	const undo = "golem rollback --data-from 3 --name run"
 	s := updatedShop(t, newUnit)
 	s.succeeds(s.Apply(applytest.Once(applytest.FileGlyph("/srv/other", "x")), "other"))
-	report, err := s.run(apply.Options{Back: &apply.Back{WithData: true}, Approve: func(p *plan.Plan) (bool, error) {
+	report, err := s.run(apply.Options{Back: &revisions.Back{WithData: true}, Approve: func(p *plan.Plan) (bool, error) {
 		says(t, strings.Join(strings.Fields(applytest.PlanText(t, p)), " "), undo)
 		return true, nil
 	}})

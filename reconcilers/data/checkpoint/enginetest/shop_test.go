@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -208,7 +209,7 @@ func (s *shop) succeeds(r *apply.Report, err error) {
 
 // rollBack is golem rollback --data-from, or --data for 0.
 func (s *shop) rollBack(from int) (*apply.Report, error) {
-	return s.run(apply.Options{Back: &apply.Back{WithData: true, DataFrom: from}})
+	return s.run(apply.Options{Back: &revisions.Back{WithData: true, DataFrom: from}})
 }
 
 // killedAt runs work, and kills golem at a step. It reports whether the work had that many.

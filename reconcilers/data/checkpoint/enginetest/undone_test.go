@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/plan"
 	"golem/reconcilers/testkit/applytest"
 )
@@ -50,7 +51,7 @@ func TestThePlanOfARollbackNamesEachServiceThatStopsForTheMove(t *testing.T) {
 	s.fails(s.update("1-" + broken))
 	s.WriteFile(t, "/srv/shop/docker-compose.yml", s.read("/srv/shop/docker-compose.yml")+"\n# a comment\n")
 	var text string
-	s.succeeds(s.run(apply.Options{Back: &apply.Back{WithData: true}, Approve: func(p *plan.Plan) (bool, error) {
+	s.succeeds(s.run(apply.Options{Back: &revisions.Back{WithData: true}, Approve: func(p *plan.Plan) (bool, error) {
 		text = applytest.PlanText(t, p)
 		return true, nil
 	}}))

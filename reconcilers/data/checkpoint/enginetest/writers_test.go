@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/plan"
 	"golem/reconcilers/testkit/applytest"
 )
@@ -29,7 +30,7 @@ func TestARollbackMovesNoFileThatAnotherProgramWrites(t *testing.T) {
 	for unit, wantsPlan := range map[string]bool{"other.service": false, unitName: true} { // the second outlives its unit's stop
 		s, hasPlan := updatedShop(t, newUnit), false
 		s.keepOpen(unit, schemaFile)
-		_, err := s.run(apply.Options{Back: &apply.Back{WithData: true}, Approve: func(*plan.Plan) (bool, error) {
+		_, err := s.run(apply.Options{Back: &revisions.Back{WithData: true}, Approve: func(*plan.Plan) (bool, error) {
 			hasPlan = true
 			return true, nil
 		}})
@@ -62,7 +63,7 @@ func (s *shop) runMeanwhile(o apply.Options, operation string, act func()) (*app
 func TestTheReportNamesAWriterThatCameDuringTheMove(t *testing.T) {
 	t.Parallel()
 	s := updatedShop(t, newProject)
-	r, err := s.runMeanwhile(apply.Options{Back: &apply.Back{WithData: true}}, "rename", func() { s.keepOpen("other.service", indexFile) })
+	r, err := s.runMeanwhile(apply.Options{Back: &revisions.Back{WithData: true}}, "rename", func() { s.keepOpen("other.service", indexFile) })
 	s.succeeds(r, err)
 	says(t, r.Notes, "worker (process 77 of other.service)", "Restart it now")
 }

@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/undo/changeset"
@@ -26,7 +27,7 @@ func (s *survey) evict(store port.Store, step *state.Step, data []changeset.Data
 		}
 		k, err := s.backUpData(store, step, d)
 		if err != nil {
-			return nil, port.WrapWithHint(fmt.Errorf("back up the data in %s: %w; nothing was purged", host.Quoted(d.Path), err),
+			return nil, phrases.WrapWithHint(fmt.Errorf("back up the data in %s: %w; nothing was purged", host.Quoted(d.Path), err),
 				"make room on the journal's disk, or remove the package without purge = true")
 		}
 		moved := tree{Path: host.Bytes(d.Path), Backup: k.Blob, Size: d.Size}

@@ -8,9 +8,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/pathclass"
-	"golem/reconcilers/port"
 	"golem/reconcilers/undo/changeset"
 	"golem/reconcilers/undo/watch"
 )
@@ -68,13 +68,13 @@ func (t *watcher) needRoom(size int64) error {
 	}
 	const copies = 2 // in the database, and in its write-ahead log
 	if lack := size + copies*t.queued + t.options.Reserve - watch.Room(t.w.Host); lack > 0 {
-		return t.fullError("free at least " + port.BytesText(lack))
+		return t.fullError("free at least " + phrases.BytesText(lack))
 	}
 	return nil
 }
 
 func (t *watcher) fullError(advice string) error {
-	return port.WithHint("back up the files that the removal deletes: no space left on the journal's disk",
+	return phrases.WithHint("back up the files that the removal deletes: no space left on the journal's disk",
 		advice+" in "+host.Quoted(filepath.Dir(t.w.Logs().File(t.log)))+", and run golem again")
 }
 

@@ -9,6 +9,7 @@ import (
 	"path"
 	"slices"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/replace"
 	"golem/reconcilers/port"
@@ -223,13 +224,13 @@ func (f *forecaster) reportShare(resource string, s *share) error {
 	if len(s.users) == 1 {
 		n.Reason += "; the user " + s.users[0] + " goes"
 	} else if len(s.users) > 1 {
-		n.Reason += "; the users " + port.AndList(slices.Sorted(slices.Values(s.users))) + " go"
+		n.Reason += "; the users " + phrases.AndList(slices.Sorted(slices.Values(s.users))) + " go"
 	}
 	if len(s.generated) > 0 {
 		n.VerboseReason = "generated files go to the backups: " + quotedList(s.generated)
 	}
 	if s.unlisted > 0 {
-		n.VerboseReason = port.JoinReasons(n.VerboseReason, "the journal keeps "+port.Counted(s.unlisted, "more generated file")+" for a rollback")
+		n.VerboseReason = port.JoinReasons(n.VerboseReason, "the journal keeps "+phrases.Counted(s.unlisted, "more generated file")+" for a rollback")
 	}
 	if len(s.deleted) > 0 {
 		n.Reason += "; edited files that its removal script deletes go to the backups: " + quotedList(s.deleted)
@@ -259,5 +260,5 @@ func quotedList(paths []string) string {
 	if len(paths) > most {
 		names = append(names, fmt.Sprintf("%d more", len(paths)-most))
 	}
-	return port.AndList(names)
+	return phrases.AndList(names)
 }

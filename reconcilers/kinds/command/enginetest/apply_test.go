@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/plan"
 	"golem/reconcilers/host/replace"
 	"golem/reconcilers/testkit/applytest"
@@ -262,7 +263,7 @@ func TestGolemsOwnResultThatARollbackFindsIsNotTheOriginal(t *testing.T) {
 	s := applytest.Once(applytest.Command("x", "run", "put /x one", "undo", "put /undone yes", "unless", "has /x one"))
 	h.MustApply(t, s)
 	h.MustApply(t, applytest.Once(applytest.FileGlyph("/other", "")))
-	if _, err := h.ApplyAs(t.Context(), apply.Options{Lineage: "run", Back: &apply.Back{To: 1}}, nil); err != nil {
+	if _, err := h.ApplyAs(t.Context(), apply.Options{Lineage: "run", Back: &revisions.Back{To: 1}}, nil); err != nil {
 		t.Fatal(err)
 	}
 	h.WriteFile(t, "/x", "by hand")

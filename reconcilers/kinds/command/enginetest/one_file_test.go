@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/reconcilers/testkit/applytest"
 	"golem/scrolls"
 )
@@ -80,7 +81,7 @@ func (h *usersHost) declare(users map[string]string) {
 }
 
 func (h *usersHost) rollBack(to int) {
-	h.run(apply.Options{Back: &apply.Back{To: to}}, h.revisions[to])
+	h.run(apply.Options{Back: &revisions.Back{To: to}}, h.revisions[to])
 }
 
 // run fails unless the run succeeds, and the file then has exactly the lines of the given users and of the host.

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/reconcilers/host"
 	"golem/reconcilers/testkit/applytest"
 	"golem/reconcilers/testkit/fake"
@@ -91,7 +92,7 @@ func (h *shopHost) fails(o apply.Options) string {
 }
 
 func rollbackTo(revision int) apply.Options {
-	return apply.Options{Lineage: "run", Back: &apply.Back{To: revision}, Run: state.Run{Command: state.CommandRollback}}
+	return apply.Options{Lineage: "run", Back: &revisions.Back{To: revision}, Run: state.Run{Command: state.CommandRollback}}
 }
 
 // plan returns the plan for a scroll on one line, or "" if there is nothing to do.

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kinds/container"
 	"golem/reconcilers/port"
@@ -68,7 +69,7 @@ func (h *registryHost) update(digit string) string {
 
 func (h *registryHost) rollBack(to int) string {
 	h.t.Helper()
-	o := apply.Options{Lineage: "run", Back: &apply.Back{To: to}, Run: state.Run{Command: state.CommandRollback}}
+	o := apply.Options{Lineage: "run", Back: &revisions.Back{To: to}, Run: state.Run{Command: state.CommandRollback}}
 	r, err := h.ApplyAs(h.t.Context(), o, nil)
 	if err != nil || r.Partial() {
 		h.t.Fatalf("roll back: %v %+v", err, applytest.Failures(r))

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/reconcilers/testkit/applytest"
 	"golem/scrolls"
 )
@@ -83,7 +84,7 @@ func TestALinkThatBecameADirectoryIsRolledBack(t *testing.T) {
 	h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("a", applytest.Glyph("link", scrolls.Attrs{"path": "/srv/app", "target": "other"}))))
 	first := h.Fingerprint(t, true)
 	h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("a", absent("link", "/srv/app"), applytest.FileGlyph("/srv/app/x", "k\n"))))
-	r, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &apply.Back{}}, nil)
+	r, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &revisions.Back{}}, nil)
 	if err != nil || r.Partial() {
 		t.Fatalf("rollback: %v %+v", err, applytest.Failures(r))
 	}

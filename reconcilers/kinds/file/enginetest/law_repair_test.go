@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kinds/file/edit"
 	"golem/reconcilers/kinds/file/formats"
@@ -85,7 +86,7 @@ func (h *repairedHost) undo() {
 	if rapid.Bool().Draw(h.t, "destroy") {
 		h.apply(nil)
 	} else {
-		back := apply.Options{Lineage: "run", Back: &apply.Back{To: 1}, Run: state.Run{Command: state.CommandRollback}}
+		back := apply.Options{Lineage: "run", Back: &revisions.Back{To: 1}, Run: state.Run{Command: state.CommandRollback}}
 		if report, err := h.ApplyAs(context.Background(), back, nil); err != nil || report.Partial() {
 			h.t.Fatalf("roll back: %v %+v", err, applytest.Failures(report))
 		}

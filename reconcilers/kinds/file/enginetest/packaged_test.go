@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/plan"
 	"golem/reconcilers/testkit/applytest"
 	"golem/scrolls"
@@ -420,7 +421,7 @@ func TestASecondDestroyAfterARollbackStillRestoresTheUpgradedConffile(t *testing
 	w := newTwins(t, "file", toyConffile)
 	w.both(upgrade)
 	w.destroy()
-	r, err := w.own.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &apply.Back{}}, nil)
+	r, err := w.own.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &revisions.Back{}}, nil)
 	if err != nil || r.Partial() {
 		t.Fatalf("rollback: %v %+v", err, applytest.Failures(r))
 	}

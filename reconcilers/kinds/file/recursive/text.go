@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -85,9 +86,9 @@ func (k *work) describeDeclared(g *scrolls.Glyph) port.Change {
 			sets = append(sets, name+" "+port.ArgText(g, name, host.Quoted(value)))
 		}
 	}
-	reach := port.Counted(k.tally.changed.count, "path") + " beneath it"
+	reach := phrases.Counted(k.tally.changed.count, "path") + " beneath it"
 	if k.tally.paths > k.tally.changed.count {
-		reach = fmt.Sprintf("%d of %s beneath it", k.tally.changed.count, port.Counted(k.tally.paths, "path"))
+		reach = fmt.Sprintf("%d of %s beneath it", k.tally.changed.count, phrases.Counted(k.tally.paths, "path"))
 	}
 	switch {
 	case k.tally.awaits && k.tally.changed.count == 0:
@@ -102,12 +103,12 @@ func (k *work) describeDeclared(g *scrolls.Glyph) port.Change {
 }
 
 func (k *work) describeDrift() string {
-	return fmt.Sprintf("%s not as declared: %s", port.Counted(k.tally.changed.count, "path"), k.tally.changed)
+	return fmt.Sprintf("%s not as declared: %s", phrases.Counted(k.tally.changed.count, "path"), k.tally.changed)
 }
 
 func (k *work) describeUndo() port.Change {
 	c := port.Change{Effect: port.EffectRestore, Before: k.tally.view()}
-	c.Reason = "the original owner and mode of " + port.Counted(k.tally.changed.count, "path") + " beneath it"
+	c.Reason = "the original owner and mode of " + phrases.Counted(k.tally.changed.count, "path") + " beneath it"
 	if k.tally.changed.count == 0 {
 		c.Effect, c.Reason = port.EffectForget, "nothing beneath it needs a change"
 	}
@@ -141,10 +142,10 @@ func (k *work) addRemarks(c *port.Change) {
 		}
 	}
 	if t.tooDeep.count > 0 {
-		c.AddNote(fmt.Sprintf("skips %s of more than %d bytes", port.Counted(t.tooDeep.count, "path"), maxPath))
+		c.AddNote(fmt.Sprintf("skips %s of more than %d bytes", phrases.Counted(t.tooDeep.count, "path"), maxPath))
 	}
 	if t.links > 0 && c.Op != state.Repair && c.Effect == port.EffectWrite {
-		c.AddNote(port.Counted(t.links, "link") + " not followed")
+		c.AddNote(phrases.Counted(t.links, "link") + " not followed")
 	}
 }
 
@@ -163,5 +164,5 @@ func (Reconciler) TellFound(shown json.RawMessage) string {
 	if json.Unmarshal(shown, &found) != nil {
 		return string(shown)
 	}
-	return "the owners and modes of " + port.Counted(found.Paths, "path")
+	return "the owners and modes of " + phrases.Counted(found.Paths, "path")
 }

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/e2e/steady"
 	"golem/reconcilers/testkit/applytest"
 	"golem/scrolls"
@@ -188,7 +189,7 @@ func TestARollbackStartsTheDependentsOfEachUnitThatTheRunStopped(t *testing.T) {
 			was := h.Print()
 			h.MustApply(t, next)
 			h.Is("needs.service", "inactive")
-			if r, err := h.ApplyAs(t.Context(), apply.Options{Lineage: "run", Back: &apply.Back{To: 1}}, nil); err != nil || r.Partial() {
+			if r, err := h.ApplyAs(t.Context(), apply.Options{Lineage: "run", Back: &revisions.Back{To: 1}}, nil); err != nil || r.Partial() {
 				t.Fatalf("roll back %s: %v %+v", applytest.Describe(next), err, applytest.Failures(r))
 			}
 			h.Same("after the rollback of "+applytest.Describe(next), was)

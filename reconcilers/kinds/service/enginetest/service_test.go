@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golem/apply"
+	"golem/apply/admin"
+	"golem/apply/revisions"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/testkit/applytest"
@@ -140,7 +142,7 @@ func TestARollbackDoesNotRepeatAStartByHandThatARepairStopped(t *testing.T) {
 	h.Declare(applytest.Service("docker", "state", "running"), applytest.Service("plain", "state", "stopped"))
 	h.Ctl("start", "plain.service")
 	h.Declare(applytest.Service("docker", "state", "running"), applytest.Service("plain", "state", "stopped"))
-	if r, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &apply.Back{To: 1}}, nil); err != nil || r.Partial() {
+	if r, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &revisions.Back{To: 1}}, nil); err != nil || r.Partial() {
 		t.Fatalf("%v %+v", err, applytest.Failures(r))
 	}
 	h.Is("plain.service", "inactive")
@@ -345,7 +347,7 @@ func TestAUnitWithAnUnknownOriginalStateIsLeftAlone(t *testing.T) {
 	defer host.Close()
 	journal, err := state.Open(filepath.Join(h.Dir, "journal", "planroom.db"), state.Options{Root: h.RootDir, LockTimeout: 10 * time.Second})
 	if err == nil {
-		_, err = apply.Forget(context.Background(), apply.Options{Journal: journal, Host: host}, "service:web.service", true)
+		_, err = admin.Forget(context.Background(), apply.Options{Journal: journal, Host: host}, "service:web.service", true)
 		err = errors.Join(err, journal.Close())
 	}
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/reconcilers/testkit/applytest"
 	"golem/reconcilers/testkit/fake"
 	"golem/scrolls"
@@ -72,7 +73,7 @@ const dataDir = "/srv/data"
 
 func rollBackWithData(t *testing.T, h *appHost) *apply.Report {
 	t.Helper()
-	r, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &apply.Back{WithData: true}}, nil)
+	r, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &revisions.Back{WithData: true}}, nil)
 	if err != nil || r.Partial() {
 		t.Fatalf("the rollback fails: %v %+v", err, applytest.Failures(r))
 	}

@@ -1,4 +1,4 @@
-package apply
+package revisions
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/port"
@@ -27,10 +28,10 @@ type Back struct {
 	// Choice limits WithData to the leaves of its Targets. Run takes it from Options.Choice.
 	Choice *plan.Choice
 
-	move *checkpoint.Move // if set, it is chosen already
+	Move *checkpoint.Move // if set, it is chosen already
 }
 
-func (b Back) namesCheckpoint() bool { return b.DataFrom != 0 || b.DataID != "" }
+func (b Back) NamesCheckpoint() bool { return b.DataFrom != 0 || b.DataID != "" }
 
 // A Target is the revision that a rollback restores.
 type Target struct {
@@ -38,8 +39,8 @@ type Target struct {
 	Scroll   *scrolls.Scroll // the state that the revision declares
 	Since    []*state.Step   // the later steps that the rollback needs, oldest first
 
-	failureNote string // set if the rollback undoes nothing, as after a run that failed without a change
-	move        *checkpoint.Move
+	FailureNote string // set if the rollback undoes nothing, as after a run that failed without a change
+	Move        *checkpoint.Move
 }
 
 // Back converts the target for package plan. It returns nil if t is nil.
@@ -48,12 +49,12 @@ func (t *Target) Back() *plan.Back {
 		return nil
 	}
 	if t.Scroll.Name == port.UpgradeLineage { // a plan names no revision of upgrades
-		return &plan.Back{Move: t.move}
+		return &plan.Back{Move: t.Move}
 	}
-	return &plan.Back{Revision: t.Revision, Since: t.Since, Move: t.move}
+	return &plan.Back{Revision: t.Revision, Since: t.Since, Move: t.Move}
 }
 
-type historyReader interface {
+type HistoryReader interface {
 	Revisions(lineage string) ([]*state.Revision, error)
 	Revision(lineage string, number int) (*state.Revision, error)
 	StepsOf(run int64) ([]*state.Step, error)
@@ -77,7 +78,7 @@ func NoEarlierRevisionError(lineage string) error {
 
 // FindTarget finds the revision that a rollback restores, and rebuilds its scroll. Set interrupted if the lineage's
 // last run still awaits recovery, which will add a revision before the rollback.
-func FindTarget(h historyReader, lineage string, back Back, interrupted bool) (*Target, error) {
+func FindTarget(h HistoryReader, lineage string, back Back, interrupted bool) (*Target, error) {
 	all, err := h.Revisions(lineage)
 	if err != nil {
 		return nil, err
@@ -85,7 +86,7 @@ func FindTarget(h historyReader, lineage string, back Back, interrupted bool) (*
 	none := func(why string) error {
 		return &NoTargetError{lineage, why, "golem history lists the revisions there are"}
 	}
-	revs := revisionList{h, all}
+	revs := List{h, all}
 	to, failureNote := back.To, ""
 	if to == 0 {
 		if to, failureNote, err = revs.defaultTarget(interrupted); err != nil {
@@ -95,7 +96,7 @@ func FindTarget(h historyReader, lineage string, back Back, interrupted bool) (*
 			return nil, NoEarlierRevisionError(lineage)
 		}
 	}
-	if to < 0 || to > revs.newest() {
+	if to < 0 || to > revs.Newest() {
 		return nil, none(fmt.Sprintf("there is no revision %d", to))
 	}
 	rev, err := h.Revision(lineage, to)
@@ -105,7 +106,7 @@ func FindTarget(h historyReader, lineage string, back Back, interrupted bool) (*
 	if err != nil {
 		return nil, err
 	}
-	t := &Target{Revision: to, failureNote: failureNote}
+	t := &Target{Revision: to, FailureNote: failureNote}
 	if t.Scroll, err = scrollFromRevision(rev); err != nil {
 		return nil, err
 	}
@@ -138,36 +139,36 @@ func isNeededForRollback(s *state.Step) bool {
 	})
 }
 
-// A revisionList holds the revisions of one lineage in ascending order. Pruning may have left gaps.
-type revisionList struct {
-	historyReader
-	all []*state.Revision
+// A List holds the revisions of one lineage in ascending order. Pruning may have left gaps.
+type List struct {
+	HistoryReader
+	All []*state.Revision
 }
 
-// get returns the revision with the given number, or nil.
-func (r revisionList) get(number int) *state.Revision {
-	i, ok := slices.BinarySearchFunc(r.all, number, func(rev *state.Revision, n int) int { return cmp.Compare(rev.Number, n) })
+// Get returns the revision with the given number, or nil.
+func (r List) Get(number int) *state.Revision {
+	i, ok := slices.BinarySearchFunc(r.All, number, func(rev *state.Revision, n int) int { return cmp.Compare(rev.Number, n) })
 	if !ok {
 		return nil
 	}
-	return r.all[i]
+	return r.All[i]
 }
 
-func (r revisionList) newest() int {
-	if len(r.all) == 0 {
+func (r List) Newest() int {
+	if len(r.All) == 0 {
 		return 0
 	}
-	return r.all[len(r.all)-1].Number
+	return r.All[len(r.All)-1].Number
 }
 
 // defaultTarget returns the revision before the newest change, or 0. If the newest run failed without a change, it
 // returns the revision before that run instead, and failureNote explains this to the user.
-func (r revisionList) defaultTarget(interrupted bool) (to int, failureNote string, err error) {
+func (r List) defaultTarget(interrupted bool) (to int, failureNote string, err error) {
 	if interrupted {
-		to, err = r.revisionBefore(r.newest() + 1)
+		to, err = r.revisionBefore(r.Newest() + 1)
 		return to, "", err
 	}
-	runs, err := r.undoableRuns(1, Selection{})
+	runs, err := r.UndoableRuns(1, Selection{})
 	if err != nil || len(runs) == 0 {
 		return 0, "", err
 	}
@@ -179,23 +180,23 @@ func (r revisionList) defaultTarget(interrupted bool) (to int, failureNote strin
 	case choice.Failed == nil:
 		return release.Before, "", nil
 	}
-	return choice.Failed[0].Before, choice.FailureNote(undoCommand(release.Lineage, release.Before)), nil
+	return choice.Failed[0].Before, choice.FailureNote(UndoCommand(release.Lineage, release.Before)), nil
 }
 
-// undoCommand returns the golem command line that brings a scroll back to a revision. Revision 0 is the empty scroll.
-func undoCommand(name string, revision int) string {
+// UndoCommand returns the golem command line that brings a scroll back to a revision. Revision 0 is the empty scroll.
+func UndoCommand(name string, revision int) string {
 	return "golem " + Selection{}.UndoArgs(&PastRun{Lineage: name, Before: revision})
 }
 
 // revisionBefore returns the revision whose state the host had before the given one, or 0.
-func (r revisionList) revisionBefore(number int) (at int, err error) {
+func (r List) revisionBefore(number int) (at int, err error) {
 	for at = number - 1; at > 0; at-- {
-		back := r.get(at) // fall back to the rollback's own revision if its target was pruned
+		back := r.Get(at) // fall back to the rollback's own revision if its target was pruned
 		if at, err = r.followRollbacks(at); err != nil || at == 0 {
 			return 0, err
 		}
-		rev := cmp.Or(r.get(at), back)
-		isOldestAfterPrune := at > 1 && rev == r.all[0]
+		rev := cmp.Or(r.Get(at), back)
+		isOldestAfterPrune := at > 1 && rev == r.All[0]
 		if rev != nil && !r.hasFailedLater(rev) && (!failedEntirely(rev) || isOldestAfterPrune) {
 			return rev.Number, nil
 		}
@@ -206,7 +207,7 @@ func (r revisionList) revisionBefore(number int) (at int, err error) {
 // failedEntirely reports whether a revision failed, and has left the host as the revision before it.
 func failedEntirely(rev *state.Revision) bool {
 	hasChanges := rev.ChangesScroll() || rev.Counts[state.Repair] > 0 || undoesUnproven(rev)
-	return rev.Outcome != Settled && !hasChanges
+	return rev.Outcome != state.Settled && !hasChanges
 }
 
 func undoesUnproven(rev *state.Revision) bool {
@@ -219,8 +220,8 @@ func keepsUnproven(rev *state.Revision) bool {
 }
 
 // hasFailedLater reports whether a revision has an unproven change on which a later run's trigger has failed.
-func (r revisionList) hasFailedLater(rev *state.Revision) bool {
-	return slices.ContainsFunc(r.all, func(later *state.Revision) bool {
+func (r List) hasFailedLater(rev *state.Revision) bool {
+	return slices.ContainsFunc(r.All, func(later *state.Revision) bool {
 		return later.Number > rev.Number && slices.ContainsFunc(later.Leaves, func(l state.LeafOutcome) bool {
 			return l.UnprovenSince > 0 && l.UnprovenSince <= rev.Number
 		})
@@ -228,14 +229,14 @@ func (r revisionList) hasFailedLater(rev *state.Revision) bool {
 }
 
 // UndoneRevisions returns the changes that a rollback to the given revision undoes, newest first.
-func UndoneRevisions(h historyReader, lineage string, to int) (undone []*state.Revision, err error) {
+func UndoneRevisions(h HistoryReader, lineage string, to int) (undone []*state.Revision, err error) {
 	all, err := h.Revisions(lineage)
-	revs, restored := revisionList{h, all}, restoredKeys{}
-	for at := revs.newest(); at > to && err == nil; at-- {
+	revs, restored := List{h, all}, restoredKeys{}
+	for at := revs.Newest(); at > to && err == nil; at-- {
 		at, err = revs.followRollbacks(at)
-		switch rev := revs.get(at); {
+		switch rev := revs.Get(at); {
 		case err != nil, rev == nil, at <= to:
-		case isLimitedRollback(rev):
+		case IsLimitedRollback(rev):
 			err = restored.add(revs, rev)
 		case rev.ChangesScroll() && !rev.Run.GoesBack():
 			var changes []glyphChange
@@ -249,9 +250,9 @@ func UndoneRevisions(h historyReader, lineage string, to int) (undone []*state.R
 }
 
 // followRollbacks returns the given revision number or, if that revision is a full rollback, its target, recursively.
-func (r revisionList) followRollbacks(at int) (int, error) {
+func (r List) followRollbacks(at int) (int, error) {
 	for {
-		rev := r.get(at)
+		rev := r.Get(at)
 		if rev == nil || !rev.Run.GoesBack() {
 			return at, nil
 		}
@@ -264,7 +265,7 @@ func (r revisionList) followRollbacks(at int) (int, error) {
 
 // isFullRollback reports whether a rollback's revision declares the same glyphs as its target. They differ if the
 // rollback failed, or was limited by --target or --exclude.
-func (r revisionList) isFullRollback(rev *state.Revision) (bool, error) {
+func (r List) isFullRollback(rev *state.Revision) (bool, error) {
 	if rev.Run.Command == state.CommandRollback && failedEntirely(rev) {
 		return false, nil // do not compare glyphs: identical git glyphs may be at different commits
 	}
@@ -279,7 +280,7 @@ func (r revisionList) isFullRollback(rev *state.Revision) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if isEqual := maps.Equal(contentIDs(is), contentIDs(was)); !isEqual || !isLimitedRollback(rev) {
+	if isEqual := maps.Equal(ContentIDs(is), ContentIDs(was)); !isEqual || !IsLimitedRollback(rev) {
 		return isEqual, nil
 	}
 	keepsSource, err := r.keepsNewerSource(rev)
@@ -315,8 +316,8 @@ func (t *Target) reverseRenames() {
 	}
 }
 
-// contentIDs returns the content id of each glyph that a revision declares.
-func contentIDs(rev *state.Revision) map[scrolls.Key]scrolls.ContentID {
+// ContentIDs returns the content id of each glyph that a revision declares.
+func ContentIDs(rev *state.Revision) map[scrolls.Key]scrolls.ContentID {
 	all := map[scrolls.Key]scrolls.ContentID{}
 	for _, d := range rev.Declared {
 		for _, g := range d.Glyphs {
@@ -385,13 +386,13 @@ func OnlyLineage(snap *state.Snapshot) (string, error) {
 	slices.Sort(names)
 	switch {
 	case len(names) == 0 && snap.Lineages[port.UpgradeLineage] != nil:
-		return "", port.WithHint("roll back: no scroll was applied here yet", "golem rollback --upgrade rolls the newest upgrade back")
+		return "", phrases.WithHint("roll back: no scroll was applied here yet", "golem rollback --upgrade rolls the newest upgrade back")
 	case len(names) == 0:
 		return "", errors.New("roll back: nothing was applied here yet")
 	case len(names) == 1:
 		return names[0], nil
 	}
-	return "", port.WithHint(
+	return "", phrases.WithHint(
 		"roll back: there are several scrolls here: "+strings.Join(names, ", "),
 		fmt.Sprintf("name one with --name %s, or give the path of its scroll", names[0]),
 	)

@@ -1,9 +1,11 @@
-package apply
+package admin
 
 import (
 	"fmt"
 	"strings"
 
+	"golem/apply"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -28,7 +30,7 @@ func checkNoUnfinishedRun(action string, snap *state.Snapshot) error {
 	if snap.Unsettled() {
 		return &UnsettledError{action}
 	}
-	return checkNonePending(snap)
+	return apply.CheckNonePending(snap)
 }
 
 // CheckRename returns an error if the lineage cannot be renamed.
@@ -36,7 +38,7 @@ func CheckRename(snap *state.Snapshot, old, name string) error {
 	action := fmt.Sprintf("rename %q to %q", old, name)
 	switch {
 	case snap.Lineages[old] == nil, old == port.UpgradeLineage:
-		return port.WithHint(fmt.Sprintf("%s: there is no scroll named %q here", action, old), "golem history lists the names there are")
+		return phrases.WithHint(fmt.Sprintf("%s: there is no scroll named %q here", action, old), "golem history lists the names there are")
 	case scrolls.CheckName(name) != nil:
 		return fmt.Errorf("%s: %w", action, scrolls.CheckName(name))
 	case snap.Lineages[name] != nil:
@@ -54,21 +56,7 @@ func Rename(j *state.Journal, old, name string) error {
 	if err != nil {
 		return err
 	}
-	reboots, err := readRebootLog(j)
-	if err != nil {
-		return err
-	}
-	for _, r := range reboots {
-		if r.Lineage == old {
-			r.Lineage = name
-		}
-	}
-	return j.Do(func(tx *state.Tx) error {
-		if err := tx.RenameLineage(old, name); err != nil || len(reboots) == 0 {
-			return err
-		}
-		return reboots.write(tx)
-	})
+	return apply.RenameLineage(j, old, name)
 }
 
 // CheckMove returns an error if the key cannot be moved to the lineage, which need not exist yet.
@@ -81,7 +69,7 @@ func CheckMove(snap *state.Snapshot, key scrolls.Key, to string) error {
 	case scrolls.CheckName(to) != nil:
 		return fmt.Errorf("%s: %w", action, scrolls.CheckName(to))
 	case a.Glyph.HasForeignShare():
-		return port.WithHint(fmt.Sprintf("%s: the scrolls %s share it", action, lineagesOf(snap.Holders(a))),
+		return phrases.WithHint(fmt.Sprintf("%s: the scrolls %s share it", action, apply.LineagesOf(snap.Holders(a))),
 			"apply it in the new scroll, and then remove it from the old one")
 	case a.Lineage == to:
 		return fmt.Errorf("%s: it is there already", action)
@@ -121,7 +109,7 @@ type Moved struct{ From, To *state.Revision }
 
 // Move transfers a managed key to another lineage, with its implied keys and due triggers. Both lineages get a new
 // revision. The host does not change.
-func Move(o Options, key scrolls.Key, to string) (*Moved, error) {
+func Move(o apply.Options, key scrolls.Key, to string) (*Moved, error) {
 	snap, err := o.Journal.Snapshot()
 	if err == nil {
 		err = CheckMove(snap, key, to)
@@ -179,10 +167,10 @@ func commitJournalOnlyRun(
 	if err := write(run.ID); err != nil {
 		return nil, err
 	}
-	outcome := state.LeafOutcome{Leaf: leaf, Outcome: Settled}
+	outcome := state.LeafOutcome{Leaf: leaf, Outcome: apply.Settled}
 	if err := tx.LeafEnd(run.ID, outcome); err != nil {
 		return nil, err
 	}
-	rev := &state.Revision{Lineage: lineage, Run: run, Outcome: Settled, Leaves: []state.LeafOutcome{outcome}}
-	return rev, commitWithOldSettings(tx, j, rev, earlier)
+	rev := &state.Revision{Lineage: lineage, Run: run, Outcome: apply.Settled, Leaves: []state.LeafOutcome{outcome}}
+	return rev, apply.CommitWithOldSettings(tx, j, rev, earlier)
 }

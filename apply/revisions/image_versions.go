@@ -1,4 +1,4 @@
-package apply
+package revisions
 
 import (
 	"cmp"
@@ -22,8 +22,8 @@ func storedImages(sort string, stored json.RawMessage) (port.ImageIDs, error) {
 	return reader.Stored(stored)
 }
 
-// bringsBackImage reports whether a planned change switches a service to an image that a rollback's step has replaced.
-func bringsBackImage(c *port.Change, rollback *state.Step) (bool, error) {
+// BringsBackImage reports whether a planned change switches a service to an image that a rollback's step has replaced.
+func BringsBackImage(c *port.Change, rollback *state.Step) (bool, error) {
 	undone, err := storedImages(rollback.Sort, rollback.Inverse)
 	if err != nil || undone == nil {
 		return false, err

@@ -1,4 +1,4 @@
-package apply
+package revisions
 
 import (
 	"fmt"
@@ -29,14 +29,14 @@ func (h *modelHost) top() int                                          { return 
 
 func newModelHost() *modelHost {
 	h := &modelHost{steps: map[int64][]*state.Step{}, stack: []int{0}, stackAt: map[int][]int{}}
-	h.commit(state.Run{Command: "apply", Checkout: state.Checkout{Commit: "0"}}, state.Install, Settled)
+	h.commit(state.Run{Command: "apply", Checkout: state.Checkout{Commit: "0"}}, state.Install, state.Settled)
 	return h
 }
 
 func (h *modelHost) commit(run state.Run, op state.Op, outcome state.Outcome) {
 	run.ID = int64(len(h.revisions) + 1)
 	rev := &state.Revision{Lineage: "web", Number: int(run.ID), Run: run, Outcome: outcome}
-	if outcome != RolledBack {
+	if outcome != "rolled_back" {
 		rev.Counts = map[state.Op]int{op: 1}
 	}
 	h.revisions, h.stackAt[rev.Number] = append(h.revisions, rev), slices.Clone(h.stack)
@@ -58,17 +58,17 @@ func (f *modelFleet) apply(t *rapid.T, isNew bool) {
 	id := rapid.SampledFrom([]string{"", f.now.String()}).Draw(t, "pull or --on")
 	failed, done := 0, 0
 	for i, h := range f.hosts {
-		outcome := rapid.SampledFrom([]state.Outcome{Settled, Settled, Settled, outcomePartial, RolledBack, Skipped}).Draw(t, "outcome")
+		outcome := rapid.SampledFrom([]state.Outcome{state.Settled, state.Settled, state.Settled, "partial", "rolled_back", "skipped"}).Draw(t, "outcome")
 		op, isSquashed := state.Replace, f.commit != fmt.Sprint(f.head)
 		switch {
-		case outcome == Skipped:
+		case outcome == "skipped":
 			continue
 		case isSquashed, h.top() == f.head && rapid.Bool().Draw(t, "drift"):
 			op = state.Repair
-		case h.top() != f.head && outcome != RolledBack:
+		case h.top() != f.head && outcome != "rolled_back":
 			h.stack = append(h.stack, f.head)
 		}
-		if outcome == Settled || (outcome == outcomePartial && op != state.Repair) {
+		if outcome == state.Settled || (outcome == "partial" && op != state.Repair) {
 			done++
 		} else {
 			failed++
@@ -114,7 +114,7 @@ func (f *modelFleet) rollBack(t *rapid.T) {
 			t.Fatalf("host %d goes back to %v, want %v", i, h.stackAt[r.Before], h.stack)
 		}
 		origin := state.Origin{Run: f.now.String(), Undoes: r.Origin.Run}
-		h.commit(state.Run{Command: state.CommandRollback, Target: r.Before, Started: f.now, Origin: origin}, state.Replace, Settled)
+		h.commit(state.Run{Command: state.CommandRollback, Target: r.Before, Started: f.now, Origin: origin}, state.Replace, state.Settled)
 	}
 }
 
@@ -157,14 +157,14 @@ func TestAWrongClockDoesNotChooseTheRelease(t *testing.T) {
 
 func TestANewLatestPackageIsARelease(t *testing.T) {
 	h := newModelHost()
-	h.commit(state.Run{Command: "apply"}, state.Repair, Settled)
+	h.commit(state.Run{Command: "apply"}, state.Repair, state.Settled)
 	g := &scrolls.Glyph{Kind: "apt", Key: "apt:tool", Attrs: map[string]any{"name": "tool", "version": "latest"}}
 	record := func(version string) *state.Record {
 		return &state.Record{Sort: port.PackageSort, After: fmt.Appendf(nil, `{"left":{"version":%q}}`, version)}
 	}
 	for version, want := range map[string]int{"1": 0, "2": 1} {
 		h.steps[2] = []*state.Step{{Status: state.Done, Before: record("1"), After: record(version), Glyphs: []state.StepGlyph{{Op: state.Repair, Old: g, New: g}}}}
-		if to, _, err := (revisionList{h, h.revisions}).defaultTarget(false); err != nil || to != want {
+		if to, _, err := (List{h, h.revisions}).defaultTarget(false); err != nil || to != want {
 			t.Errorf("after version %s, the target is %d, want %d: %v", version, to, want, err)
 		}
 	}

@@ -1,10 +1,11 @@
-package apply
+package admin
 
 import (
 	"maps"
 	"slices"
 	"time"
 
+	"golem/apply"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -80,7 +81,7 @@ func readSecretsInUse(j *state.Journal) (secretsInUse, error) {
 			inUse.add(part.Old, part.New)
 		}
 	}
-	applied, err := AppliedChecks(j, snap, "")
+	applied, err := apply.AppliedChecks(j, snap, "")
 	for _, scroll := range applied {
 		for _, leaf := range scroll.Leaves {
 			inUse.add(leaf.Checks...)

@@ -1,4 +1,4 @@
-package port
+package phrases
 
 import "errors"
 
@@ -22,7 +22,8 @@ type hintedCause struct {
 }
 
 func (e *hintedCause) Unwrap() error { return e.error }
-func (e *hintedCause) Hint() string  { return e.hint }
+
+func (e *hintedCause) Hint() string { return e.hint }
 
 // HintOf returns the hint of the first error in err's tree that has a Hint method; "" if there is none.
 func HintOf(err error) string {

@@ -1,4 +1,4 @@
-package apply
+package admin
 
 import (
 	"context"
@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"golem/apply"
+	"golem/apply/revisions"
 	"golem/plan"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -17,7 +19,7 @@ const adoptedLeaf = "adopted"
 
 // Adopt adds the glyphs of the given scroll to those that golem already manages under the scroll's name. It fails
 // unless the host already matches the new glyphs. Of the Options, it needs only Journal, Host, HostName and Run.
-func Adopt(ctx context.Context, o Options, adopted *scrolls.Scroll) error {
+func Adopt(ctx context.Context, o apply.Options, adopted *scrolls.Scroll) error {
 	snap, err := o.Journal.Snapshot()
 	if err != nil {
 		return err
@@ -25,7 +27,7 @@ func Adopt(ctx context.Context, o Options, adopted *scrolls.Scroll) error {
 	name := adopted.Name
 	whole := &scrolls.Scroll{Name: name, Policies: map[string]scrolls.Policy{"": scrolls.BuiltinPolicy}}
 	if newest := snap.Revision(name); newest > 0 {
-		t, err := FindTarget(o.Journal, name, Back{To: newest}, false)
+		t, err := revisions.FindTarget(o.Journal, name, revisions.Back{To: newest}, false)
 		if err != nil {
 			return err
 		}
@@ -47,7 +49,7 @@ func Adopt(ctx context.Context, o Options, adopted *scrolls.Scroll) error {
 	}
 	o.Scroll, o.Lineage, o.Unattended, o.Choice = whole, name, true, plan.MakeChoice(keys, nil)
 	o.Approve = func(p *plan.Plan) (bool, error) { return true, checkOnlyRecords(p) }
-	report, err := Run(ctx, o)
+	report, err := apply.Run(ctx, o)
 	if err == nil && report.Partial() {
 		err = errors.New("adopt: golem could not record it; golem history says why")
 	}

@@ -1,11 +1,12 @@
-package apply
+package admin
 
 import (
 	"fmt"
 	"time"
 
+	"golem/apply"
+	"golem/internal/phrases"
 	"golem/plan"
-	"golem/reconcilers/port"
 	"golem/state"
 )
 
@@ -34,10 +35,10 @@ func pruneIfIdle(j *state.Journal, action string, drop func() (*state.Pruned, er
 	if err != nil {
 		return nil, err
 	}
-	if awaits, err := AwaitsReboot(j); err != nil {
+	if awaits, err := apply.AwaitsReboot(j); err != nil {
 		return nil, err
 	} else if awaits {
-		return nil, port.WithHint(action+": the checks after a reboot may still roll back the last run", "try again when golem history shows their result")
+		return nil, phrases.WithHint(action+": the checks after a reboot may still roll back the last run", "try again when golem history shows their result")
 	}
 	if err := j.ClearLogs(0); err != nil { // clear the logs first, because drop() may delete their steps
 		return nil, err

@@ -1,4 +1,4 @@
-package apply
+package revisions
 
 import (
 	"cmp"
@@ -93,14 +93,14 @@ func (s Selection) ReadPastRuns(journal *state.Reader, name string) (*PastRuns, 
 }
 
 // addScroll adds the runs of one scroll. dead is the journal's interrupted run, or nil.
-func (past *PastRuns) addScroll(journal historyReader, lineage string, dead *state.Dead, selection Selection) error {
+func (past *PastRuns) addScroll(journal HistoryReader, lineage string, dead *state.Dead, selection Selection) error {
 	all, err := journal.Revisions(lineage)
 	if err != nil {
 		return err
 	}
-	revs := revisionList{journal, all}
+	revs := List{journal, all}
 	for _, rev := range all[max(len(all)-maxUndone, 0):] {
-		if id := rev.Run.Origin.Undoes; id != "" && !isAutoRollback(rev) {
+		if id := rev.Run.Origin.Undoes; id != "" && !IsAutoRollback(rev) {
 			past.Undone = append(past.Undone, id)
 		}
 		if id := rev.Run.Origin.Run; id != "" && (hasFailed(rev) || rev.ChangesScroll()) {
@@ -110,14 +110,14 @@ func (past *PastRuns) addScroll(journal historyReader, lineage string, dead *sta
 	if len(all) > 0 {
 		last := all[len(all)-1]
 		run := newPastRun(last)
-		hasSteps := last.Outcome == Settled || slices.ContainsFunc(slices.Collect(maps.Values(last.Counts)), func(n int) bool { return n > 0 })
+		hasSteps := last.Outcome == state.Settled || slices.ContainsFunc(slices.Collect(maps.Values(last.Counts)), func(n int) bool { return n > 0 })
 		// A run and its automatic rollback add up to no change.
 		run.Changed = hasSteps && last.Run.Command != state.CommandReturn
 		past.Newest = append(past.Newest, run)
 	}
 	isInterrupted := dead != nil && dead.Run.Lineage == lineage
 	if isInterrupted {
-		revs.all = append(all, revisionAfterRecovery(dead, revs.newest()+1))
+		revs.All = append(all, revisionAfterRecovery(dead, revs.Newest()+1))
 	}
 	ofCommit, err := revs.runsOfCommit(selection.Commit)
 	if err != nil {
@@ -126,9 +126,9 @@ func (past *PastRuns) addScroll(journal historyReader, lineage string, dead *sta
 	past.OfCommit = append(past.OfCommit, ofCommit...)
 	limit := maxUndoable
 	if len(ofCommit) > 0 { // reach the commit, however old it is
-		limit += revs.newest() - ofCommit[0].Revision
+		limit += revs.Newest() - ofCommit[0].Revision
 	}
-	runs, err := revs.undoableRuns(limit, selection)
+	runs, err := revs.UndoableRuns(limit, selection)
 	if err != nil {
 		return err
 	}
@@ -141,7 +141,7 @@ func (past *PastRuns) addScroll(journal historyReader, lineage string, dead *sta
 
 // revisionAfterRecovery predicts the revision that the recovery of an interrupted run will add.
 func revisionAfterRecovery(dead *state.Dead, number int) *state.Revision {
-	rev := &state.Revision{Lineage: dead.Run.Lineage, Number: number, Run: dead.Run, Outcome: outcomeRecovered, Counts: map[state.Op]int{}}
+	rev := &state.Revision{Lineage: dead.Run.Lineage, Number: number, Run: dead.Run, Outcome: state.Recovered, Counts: map[state.Op]int{}}
 	for _, step := range dead.Settled {
 		for _, g := range step.Glyphs {
 			rev.Counts[g.Op]++
@@ -189,7 +189,7 @@ func readPastUpgrades(journal *state.Reader) (*PastRuns, error) {
 func newPastRun(rev *state.Revision) PastRun {
 	return PastRun{
 		Lineage: rev.Lineage, Revision: rev.Number, Started: rev.Run.Started, Origin: rev.Run.Origin,
-		Commit: releasedCommit(rev), Digest: rev.Run.Digest, IsRollback: rev.Run.GoesBack() && !isAutoRollback(rev),
+		Commit: releasedCommit(rev), Digest: rev.Run.Digest, IsRollback: rev.Run.GoesBack() && !IsAutoRollback(rev),
 	}
 }
 
@@ -201,26 +201,26 @@ func releasedCommit(rev *state.Revision) string {
 	return rev.Run.Checkout.Commit
 }
 
-func isAutoRollback(rev *state.Revision) bool { return history.IsAutoRollback(rev) }
+func IsAutoRollback(rev *state.Revision) bool { return history.IsAutoRollback(rev) }
 
 // hasFailed reports whether a revision's run failed wholly or partly, or left the host worse.
 func hasFailed(rev *state.Revision) bool {
-	return rev.Outcome != Settled || slices.ContainsFunc(rev.Leaves, func(l state.LeafOutcome) bool { return len(l.Worse) > 0 })
+	return rev.Outcome != state.Settled || slices.ContainsFunc(rev.Leaves, func(l state.LeafOutcome) bool { return len(l.Worse) > 0 })
 }
 
-// undoableRuns returns the runs for PastRuns.Undoable, with at most limit changes. It skips repairs, rollbacks, and
+// UndoableRuns returns the runs for PastRuns.Undoable, with at most limit changes. It skips repairs, rollbacks, and
 // the runs that were rolled back.
-func (r revisionList) undoableRuns(limit int, selection Selection) (runs []PastRun, err error) {
-	at, unreachedTarget := r.newest(), 0
-	switch last := r.get(at); {
+func (r List) UndoableRuns(limit int, selection Selection) (runs []PastRun, err error) {
+	at, unreachedTarget := r.Newest(), 0
+	switch last := r.Get(at); {
 	case last == nil:
-	case last.Run.Command == state.CommandRollback && last.Outcome != Settled && r.get(last.Run.Target) != nil:
+	case last.Run.Command == state.CommandRollback && last.Outcome != state.Settled && r.Get(last.Run.Target) != nil:
 		at--
-		if !isLimitedRollback(last) && !selection.hasTargets() && selection.Commit == "" {
+		if !IsLimitedRollback(last) && !selection.hasTargets() && selection.Commit == "" {
 			unreachedTarget = last.Run.Target
 		}
-	case isAutoRollback(last):
-		failure := newPastRun(cmp.Or(r.get(at-1), last))
+	case IsAutoRollback(last):
+		failure := newPastRun(cmp.Or(r.Get(at-1), last))
 		if failure.Before, err = r.revisionBefore(at + 1); err != nil {
 			return nil, err
 		}
@@ -234,14 +234,14 @@ func (r revisionList) undoableRuns(limit int, selection Selection) (runs []PastR
 }
 
 // standingRuns does the search for undoableRuns, from the revision at backwards.
-func (r revisionList) standingRuns(at, limit int, selection Selection) (runs []PastRun, err error) {
+func (r List) standingRuns(at, limit int, selection Selection) (runs []PastRun, err error) {
 	restored := restoredKeys{}
 	for ; at > 0 && limit > 0; at-- {
 		if at, err = r.followRollbacks(at); err != nil {
 			return nil, err
 		}
-		rev := r.get(at)
-		if isLimitedRollback(rev) {
+		rev := r.Get(at)
+		if IsLimitedRollback(rev) {
 			if err := restored.add(r, rev); err != nil {
 				return nil, err
 			}
@@ -263,7 +263,7 @@ func (r revisionList) standingRuns(at, limit int, selection Selection) (runs []P
 			continue
 		}
 		run.Changed = run.Changed && selection.isChangedBy(changes)
-		if isNewestFailure := at == r.newest() && hasFailed(rev); run.Changed || isNewestFailure {
+		if isNewestFailure := at == r.Newest() && hasFailed(rev); run.Changed || isNewestFailure {
 			runs = append(runs, run)
 		}
 		if run.Changed {
@@ -274,7 +274,7 @@ func (r revisionList) standingRuns(at, limit int, selection Selection) (runs []P
 }
 
 // describeRun is like readChanges, and also finds the revision that the run's rollback restores.
-func (r revisionList) describeRun(rev *state.Revision) (run PastRun, changes []glyphChange, err error) {
+func (r List) describeRun(rev *state.Revision) (run PastRun, changes []glyphChange, err error) {
 	if run, changes, err = r.readChanges(rev); err == nil {
 		run.Before, err = r.revisionBefore(rev.Number)
 	}
@@ -286,12 +286,12 @@ func (r revisionList) describeRun(rev *state.Revision) (run PastRun, changes []g
 	case r.hasFailedLater(rev) && len(changes) == 0:
 		run.Changed = false
 	}
-	run.IsFirst = run.Before == 0 && r.get(1) != nil
+	run.IsFirst = run.Before == 0 && r.Get(1) != nil
 	return run, changes, err
 }
 
 // readChanges builds a revision's PastRun from its steps, and lists the glyphs that the run changed.
-func (r revisionList) readChanges(rev *state.Revision) (run PastRun, changes []glyphChange, err error) {
+func (r List) readChanges(rev *state.Revision) (run PastRun, changes []glyphChange, err error) {
 	run = newPastRun(rev)
 	steps, err := r.StepsOf(rev.Run.ID)
 	if err != nil {
@@ -325,8 +325,8 @@ func (r revisionList) readChanges(rev *state.Revision) (run PastRun, changes []g
 // newVersion returns the commit, package version or image to which a step moved a glyph, followed by a space, or "".
 // followsSource is true if the glyph's declaration did not cause that move.
 func newVersion(s *state.Step, g state.StepGlyph) (version string, followsSource bool, err error) {
-	was, err1 := resolvedVersion(g.Old, s.Before)
-	is, err2 := resolvedVersion(g.New, s.After)
+	was, err1 := ResolvedVersion(g.Old, s.Before)
+	is, err2 := ResolvedVersion(g.New, s.After)
 	pulled, err3 := pulledVersion(s, g)
 	switch err := cmp.Or(err1, err2, err3); {
 	case err != nil:
@@ -339,8 +339,8 @@ func newVersion(s *state.Step, g state.StepGlyph) (version string, followsSource
 	return "", false, nil
 }
 
-// resolvedVersion returns the commit of a checkout or the version of a "latest" package, and "" for any other glyph.
-func resolvedVersion(g *scrolls.Glyph, record *state.Record) (string, error) {
+// ResolvedVersion returns the commit of a checkout or the version of a "latest" package, and "" for any other glyph.
+func ResolvedVersion(g *scrolls.Glyph, record *state.Record) (string, error) {
 	if g == nil || record == nil || len(record.After) == 0 {
 		return "", nil
 	}

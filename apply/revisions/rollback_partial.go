@@ -1,4 +1,4 @@
-package apply
+package revisions
 
 import (
 	"slices"
@@ -19,7 +19,7 @@ type glyphChange struct {
 // restoredKeys maps each key that partial rollbacks have changed to the oldest revision that they restored for it.
 type restoredKeys map[scrolls.Key]int
 
-func (restored restoredKeys) add(revs revisionList, rollback *state.Revision) error {
+func (restored restoredKeys) add(revs List, rollback *state.Revision) error {
 	_, changes, err := revs.readChanges(rollback)
 	for _, c := range changes {
 		if to, isKnown := restored[c.key]; !isKnown || rollback.Run.Target < to {
@@ -40,24 +40,24 @@ func (restored restoredKeys) hasUndoneAll(changes []glyphChange, revision int) b
 
 // KeysRolledBackBeyond returns the keys that partial rollbacks have taken further back than the revision to. A plain
 // rollback to that revision excludes them, or it would bring their undone release back.
-func KeysRolledBackBeyond(h historyReader, lineage string, to int) (keys []string, err error) {
+func KeysRolledBackBeyond(h HistoryReader, lineage string, to int) (keys []string, err error) {
 	all, err := h.Revisions(lineage)
-	revs, restored := revisionList{h, all}, restoredKeys{}
-	for at := revs.newest(); at > to && err == nil; at-- {
+	revs, restored := List{h, all}, restoredKeys{}
+	for at := revs.Newest(); at > to && err == nil; at-- {
 		at, err = revs.followRollbacks(at)
-		if rev := revs.get(at); err == nil && at > to && isLimitedRollback(rev) {
+		if rev := revs.Get(at); err == nil && at > to && IsLimitedRollback(rev) {
 			err = restored.add(revs, rev)
 		}
 	}
 	if err != nil || len(restored) == 0 {
 		return nil, err
 	}
-	for _, number := range []int{to, revs.newest()} { // --exclude takes only keys that one of these declares
+	for _, number := range []int{to, revs.Newest()} { // --exclude takes only keys that one of these declares
 		rev, err := h.Revision(lineage, number)
 		if err != nil {
 			return nil, err
 		}
-		for key := range contentIDs(rev) {
+		for key := range ContentIDs(rev) {
 			if restored.hasUndone(key, to) {
 				keys = append(keys, string(key))
 			}
@@ -67,19 +67,19 @@ func KeysRolledBackBeyond(h historyReader, lineage string, to int) (keys []strin
 	return slices.Compact(keys), nil
 }
 
-// isLimitedRollback reports whether rev, which may be nil, is a rollback with --target or --exclude.
-func isLimitedRollback(rev *state.Revision) bool {
+// IsLimitedRollback reports whether rev, which may be nil, is a rollback with --target or --exclude.
+func IsLimitedRollback(rev *state.Revision) bool {
 	return rev != nil && rev.Run.Command == state.CommandRollback && rev.Run.Checkout.Partial
 }
 
 // keepsNewerSource reports whether a limited rollback left out a glyph that has moved to a new commit, version or image
 // since the rollback's target. The declarations do not show that.
-func (r revisionList) keepsNewerSource(rollback *state.Revision) (bool, error) {
+func (r List) keepsNewerSource(rollback *state.Revision) (bool, error) {
 	restored := restoredKeys{}
 	if err := restored.add(r, rollback); err != nil {
 		return false, err
 	}
-	for _, rev := range r.all {
+	for _, rev := range r.All {
 		if rev.Number <= rollback.Run.Target || rev.Number >= rollback.Number {
 			continue
 		}

@@ -1,4 +1,4 @@
-package apply
+package admin
 
 import (
 	"context"
@@ -6,8 +6,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
+	"golem/apply"
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -16,7 +17,7 @@ import (
 )
 
 func unknownKeyError(verb string, key scrolls.Key) error {
-	return port.WithHint(fmt.Sprintf("%s %s: golem manages no such key", verb, key), "golem state list shows the keys that golem manages")
+	return phrases.WithHint(fmt.Sprintf("%s %s: golem manages no such key", verb, key), "golem state list shows the keys that golem manages")
 }
 
 // Forget stops managing a key, without changing the host. With foundOnly, the key stays managed and only its original
@@ -24,15 +25,15 @@ func unknownKeyError(verb string, key scrolls.Key) error {
 //
 // Forget is journaled as a run. It also abandons the key's failed undos. A by-product can be forgotten by the name of
 // its resource. Of several scrolls that share the key, only o.Lineage forgets it.
-func Forget(ctx context.Context, o Options, key scrolls.Key, foundOnly bool) (*state.Revision, error) {
-	if _, err := newRecoverer(o, newEmitter(o)).recover(ctx); err != nil {
+func Forget(ctx context.Context, o apply.Options, key scrolls.Key, foundOnly bool) (*state.Revision, error) {
+	if err := apply.RecoverQuietly(ctx, o); err != nil {
 		return nil, err
 	}
 	snap, err := o.Journal.Snapshot()
 	if err != nil {
 		return nil, err
 	}
-	if err := checkNonePending(snap); err != nil {
+	if err := apply.CheckNonePending(snap); err != nil {
 		return nil, err
 	}
 	a, ok := snap.InForce(key)
@@ -41,7 +42,7 @@ func Forget(ctx context.Context, o Options, key scrolls.Key, foundOnly bool) (*s
 			return nil, err
 		}
 	}
-	failedUndos, removals := OwedOf(snap, key), byProductRemovals(snap, key)
+	failedUndos, removals := apply.OwedOf(snap, key), byProductRemovals(snap, key)
 	var steps []*state.Step
 	switch {
 	case ok:
@@ -84,46 +85,31 @@ func Forget(ctx context.Context, o Options, key scrolls.Key, foundOnly bool) (*s
 	if err != nil {
 		return nil, err
 	}
-	return rev, clearStepLogs(o.Journal, o.Host)
+	return rev, apply.ClearStepLogs(o.Journal, o.Host)
 }
 
 // CanForget reports whether an unmanaged key has a failed undo or a by-product that Forget would drop.
 func CanForget(snap *state.Snapshot, key scrolls.Key) bool {
-	return len(OwedOf(snap, key))+len(byProductRemovals(snap, key)) > 0
-}
-
-// OwedOf lists the steps on a key that earlier runs failed to undo, oldest first.
-func OwedOf(snap *state.Snapshot, key scrolls.Key) []*state.Step {
-	return slices.DeleteFunc(slices.Clone(snap.Owed), func(s *state.Step) bool {
-		return !slices.ContainsFunc(s.Glyphs, func(g state.StepGlyph) bool { return g.Key == key }) &&
-			(len(s.Glyphs) > 0 || !namesResource(s.Sort, s.Resource, key))
-	})
+	return len(apply.OwedOf(snap, key))+len(byProductRemovals(snap, key)) > 0
 }
 
 // byProductRemovals returns the ledger change that forgets the named by-product, even one whose removal has failed.
 func byProductRemovals(snap *state.Snapshot, name scrolls.Key) []state.LedgerChange {
 	var all []state.LedgerChange
 	add := func(e *state.Entry) {
-		if e != nil && namesResource(e.Sort, e.Resource, name) && len(all) == 0 {
+		if e != nil && apply.NamesResource(e.Sort, e.Resource, name) && len(all) == 0 {
 			all = append(all, state.LedgerChange{Sort: e.Sort, Resource: e.Resource, Before: e})
 		}
 	}
 	for _, e := range snap.Ledger {
 		add(e)
 	}
-	for _, s := range OwedOf(snap, name) {
+	for _, s := range apply.OwedOf(snap, name) {
 		for _, change := range s.Ledger {
 			add(change.Before)
 		}
 	}
 	return all
-}
-
-// namesResource reports whether name refers to a resource, as "resource" or as "kind:resource".
-func namesResource(sort, resource string, name scrolls.Key) bool {
-	kind, rest, _ := strings.Cut(string(name), ":")
-	isOfSort := port.KindOf(kind) != nil && port.KindOf(kind).Sort == sort
-	return string(name) == resource || (rest == resource && isOfSort)
 }
 
 // newestLineage returns the lineage of the most recently applied glyph, or else the first lineage by name. Forget
@@ -175,7 +161,7 @@ func forgetStep(a state.Applied, record *state.Record, foundOnly bool) (*state.S
 	after := *record
 	if foundOnly {
 		if port.TypeOf(a.Sort).IsShared {
-			return nil, port.WithHint(
+			return nil, phrases.WithHint(
 				fmt.Sprintf("forget the original of %s: golem needs it to undo the edits there", a.Key),
 				fmt.Sprintf("to forget it completely, run: golem state forget %s", a.Key),
 			)
@@ -200,4 +186,36 @@ func forgetStep(a state.Applied, record *state.Record, foundOnly bool) (*state.S
 		step.After = &after
 	}
 	return step, nil
+}
+
+// holderToForget returns a managed key as the lineage holds it that should forget it, or false if none should. name is
+// needed only if several lineages declare the key.
+func holderToForget(snap *state.Snapshot, key scrolls.Key, name string) (state.Applied, bool, error) {
+	a, ok := snap.InForce(key)
+	if !ok {
+		return a, false, nil
+	}
+	holders := snap.Holders(a)
+	if owed := apply.OwedOf(snap, key); len(owed) > 0 && slices.ContainsFunc(owed[0].Glyphs, state.StepGlyph.CrossesLineages) {
+		return a, false, nil // dropping the failed undo must not take the key from another scroll
+	}
+	switch at := slices.IndexFunc(holders, func(h state.Applied) bool { return h.Lineage == name }); {
+	case at >= 0:
+		return holders[at], true, nil
+	case len(holders) > 1:
+		return a, false, phrases.WithHint(fmt.Sprintf("forget %s: the scrolls %s share it", key, apply.LineagesOf(holders)),
+			"name the one that should forget it, like --name "+holders[0].Lineage)
+	case name != "":
+		return a, false, phrases.WithHint(fmt.Sprintf("forget %s: the scroll %q does not manage it, but %q does", key, name, a.Lineage),
+			"golem state list shows the keys of each scroll")
+	}
+	return a, true, nil
+}
+
+// withoutOwnShares returns the merged glyph of the other scrolls that declare a key, or nil if there are none.
+func withoutOwnShares(a state.Applied) *scrolls.Glyph {
+	if !a.Glyph.HasForeignShare() {
+		return nil
+	}
+	return scrolls.Sum{Kind: &port.KindOf(a.Glyph.Kind).Kind, Was: a.Glyph}.Next(a.Glyph, nil, a.Leaves())
 }

@@ -1,13 +1,13 @@
-package apply
+package revisions
 
 import (
 	"fmt"
 	"slices"
 	"strings"
 
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 	"golem/scrolls"
 )
 
@@ -68,7 +68,7 @@ func (s Selection) Choose(hosts []*PastRuns, isAncestor func(older, newer string
 			case !s.hasCommit(r):
 				others = append(others, r)
 			case len(chosen) > 0 && chosen[len(chosen)-1].host == i:
-				return Rollback{}, port.WithHint(
+				return Rollback{}, phrases.WithHint(
 					fmt.Sprintf("roll back commit %s: it changed several scrolls of one host", plan.ShortCommit(s.Commit)),
 					"roll them back one by one, beginning with --name "+r.Lineage)
 			default:
@@ -99,7 +99,7 @@ func (s Selection) newerReleaseError(newer *release) error {
 	if newer.isCommitted() {
 		hint = "roll that one back first, with --commit " + plan.ShortCommit(newer.Commit) + ", or revert the commit in git and apply"
 	}
-	return port.WithHint(fmt.Sprintf("roll back commit %s: a newer release of %s lies on top", plan.ShortCommit(s.Commit), name), hint)
+	return phrases.WithHint(fmt.Sprintf("roll back commit %s: a newer release of %s lies on top", plan.ShortCommit(s.Commit), name), hint)
 }
 
 // hasUndoneCommit reports whether the selected commit had a release after the current one, which is therefore undone.
@@ -112,8 +112,8 @@ func (past *PastRuns) hasUndoneCommit(current *release) bool {
 }
 
 // runsOfCommit returns the runs that applied a commit or tried to, oldest first.
-func (r revisionList) runsOfCommit(commit string) (runs []PastRun, err error) {
-	for _, rev := range r.all {
+func (r List) runsOfCommit(commit string) (runs []PastRun, err error) {
+	for _, rev := range r.All {
 		if commit == "" || rev.Run.GoesBack() || !strings.HasPrefix(releasedCommit(rev), commit) {
 			continue
 		}
@@ -133,5 +133,5 @@ func (s Selection) NothingToUndo(hosts []*PastRuns, hasApplyFailed bool) (string
 	if hasApplyFailed || slices.ContainsFunc(hosts, func(past *PastRuns) bool { return past == nil || len(past.OfCommit) > 0 }) {
 		return fmt.Sprintf("There is nothing to roll back: the last run of commit %s changed nothing, or is undone already.", commit), nil
 	}
-	return "", port.WithHint(fmt.Sprintf("roll back commit %s: no host has a release of it", commit), "golem history lists the commit of each release")
+	return "", phrases.WithHint(fmt.Sprintf("roll back commit %s: no host has a release of it", commit), "golem history lists the commit of each release")
 }

@@ -1,4 +1,4 @@
-package apply
+package revisions
 
 import (
 	"cmp"
@@ -17,27 +17,27 @@ import (
 	"golem/state"
 )
 
-// A checkpointHistory chooses the data of a scroll's rollback. Package datahistory has the rule that it follows.
-type checkpointHistory struct {
-	revisionList
-	journal   checkpointReader
-	data      *history.History
+// A CheckpointHistory chooses the data of a scroll's rollback. Package datahistory has the rule that it follows.
+type CheckpointHistory struct {
+	List
+	Journal   CheckpointReader
+	Data      *history.History
 	upgrades  *history.History
-	lineage   string
-	hasOthers bool     // the journal has other scrolls, so a command needs --name
-	targets   []string // the values of --target; none selects all leaves
+	Lineage   string
+	HasOthers bool     // the journal has other scrolls, so a command needs --name
+	Targets   []string // the values of --target; none selects all leaves
 }
 
-type checkpointReader interface {
-	historyReader
+type CheckpointReader interface {
+	HistoryReader
 	Outline() (*state.Snapshot, error)
 }
 
-// readCheckpointHistory reads no revisions for a scroll without checkpoints.
-func readCheckpointHistory(journal checkpointReader, on *host.Host, lineage string) (checkpointHistory, error) {
+// ReadCheckpointHistory reads no revisions for a scroll without checkpoints.
+func ReadCheckpointHistory(journal CheckpointReader, on *host.Host, lineage string) (CheckpointHistory, error) {
 	all, err := history.ReadAll(journal, checkpoint.StoreOn(on))
 	data := history.Find(all, lineage)
-	h := checkpointHistory{revisionList: revisionList{journal, data.Revisions}, journal: journal, data: data, lineage: lineage}
+	h := CheckpointHistory{List: List{journal, data.Revisions}, Journal: journal, Data: data, Lineage: lineage}
 	h.upgrades = history.Find(all, port.UpgradeLineage)
 	if err != nil || len(data.Checkpoints) == 0 {
 		return h, err
@@ -47,55 +47,55 @@ func readCheckpointHistory(journal checkpointReader, on *host.Host, lineage stri
 		return h, err
 	}
 	_, severalErr := OnlyLineage(snap)
-	h.hasOthers = severalErr != nil
+	h.HasOthers = severalErr != nil
 	return h, nil
 }
 
-// limitedTo returns the history as a rollback with some values of --target sees it.
-func (h checkpointHistory) limitedTo(targets ...string) checkpointHistory {
-	h.targets = targets
+// LimitedTo returns the history as a rollback with some values of --target sees it.
+func (h CheckpointHistory) LimitedTo(targets ...string) CheckpointHistory {
+	h.Targets = targets
 	return h
 }
 
 // selects reports whether the rollback includes a leaf.
-func (h checkpointHistory) selects(leaf string) bool {
-	return !plan.MakeChoice(h.targets, nil).LeavesOut(&scrolls.Glyph{Leaf: leaf})
+func (h CheckpointHistory) selects(leaf string) bool {
+	return !plan.MakeChoice(h.Targets, nil).LeavesOut(&scrolls.Glyph{Leaf: leaf})
 }
 
 // selected returns those of some checkpoints whose leaves the rollback includes.
-func (h checkpointHistory) selected(all []*checkpoint.Checkpoint) []*checkpoint.Checkpoint {
+func (h CheckpointHistory) selected(all []*checkpoint.Checkpoint) []*checkpoint.Checkpoint {
 	return slices.DeleteFunc(slices.Clone(all), func(c *checkpoint.Checkpoint) bool { return !h.selects(c.Leaf) })
 }
 
-func (h checkpointHistory) takenBy(revision int) []*checkpoint.Checkpoint {
-	return h.selected(h.data.TakenBy(revision))
+func (h CheckpointHistory) TakenBy(revision int) []*checkpoint.Checkpoint {
+	return h.selected(h.Data.TakenBy(revision))
 }
 
-func (h checkpointHistory) hasSucceeded(c *checkpoint.Checkpoint) bool {
-	return h.data.HasSucceeded(c)
+func (h CheckpointHistory) HasSucceeded(c *checkpoint.Checkpoint) bool {
+	return h.Data.HasSucceeded(c)
 }
 
-// takenAfter returns the checkpoints of the releases that a rollback from one revision to an earlier one undoes, unless
+// TakenAfter returns the checkpoints of the releases that a rollback from one revision to an earlier one undoes, unless
 // their data is restored already.
-func (h checkpointHistory) takenAfter(earlier, from int) []*checkpoint.Checkpoint {
-	return h.selected(h.data.Matching(func(c *checkpoint.Checkpoint) bool {
+func (h CheckpointHistory) TakenAfter(earlier, from int) []*checkpoint.Checkpoint {
+	return h.selected(h.Data.Matching(func(c *checkpoint.Checkpoint) bool {
 		isOfUndoneRelease := !c.IsDisplaced && c.Revision > earlier && c.Revision <= from
-		return isOfUndoneRelease && h.data.IsKnown(c) && h.data.LastRestore(c.Key, h.newest()+1) < c.Revision
+		return isOfUndoneRelease && h.Data.IsKnown(c) && h.Data.LastRestore(c.Key, h.Newest()+1) < c.Revision
 	}))
 }
 
 // firstRevision returns the revision of the earliest first attempt of some checkpoints.
-func (h checkpointHistory) firstRevision(of []*checkpoint.Checkpoint) int {
+func (h CheckpointHistory) firstRevision(of []*checkpoint.Checkpoint) int {
 	first := of[0].Revision
 	for _, c := range of {
-		first = min(first, h.data.FirstAttempt(c).Revision)
+		first = min(first, h.Data.FirstAttempt(c).Revision)
 	}
 	return first
 }
 
 // newestRelease returns the newest revision that changed the selected leaves, tried to, or took a checkpoint; 0 if there is none.
-func (h checkpointHistory) newestRelease() (int, error) {
-	for _, rev := range slices.Backward(h.all) {
+func (h CheckpointHistory) newestRelease() (int, error) {
+	for _, rev := range slices.Backward(h.All) {
 		if rev.Run.GoesBack() {
 			continue
 		}
@@ -108,8 +108,8 @@ func (h checkpointHistory) newestRelease() (int, error) {
 }
 
 // releasedLeaves returns the leaves that a revision changed, tried to change, or took a checkpoint of. Repairs do not count.
-func (h checkpointHistory) releasedLeaves(rev *state.Revision) (leaves []string, _ error) {
-	for _, c := range h.data.TakenBy(rev.Number) {
+func (h CheckpointHistory) releasedLeaves(rev *state.Revision) (leaves []string, _ error) {
+	for _, c := range h.Data.TakenBy(rev.Number) {
 		leaves = append(leaves, c.Leaf)
 	}
 	steps, err := h.StepsOf(rev.Run.ID)
@@ -134,9 +134,9 @@ func (h checkpointHistory) releasedLeaves(rev *state.Revision) (leaves []string,
 }
 
 // isRestored reports whether a checkpoint was restored, and neither a release nor a rollback of its leaf has come since.
-func (h checkpointHistory) isRestored(c *checkpoint.Checkpoint) (bool, error) {
-	by := h.data.RestoredLastBy(c)
-	for _, rev := range h.all {
+func (h CheckpointHistory) isRestored(c *checkpoint.Checkpoint) (bool, error) {
+	by := h.Data.RestoredLastBy(c)
+	for _, rev := range h.All {
 		if by == 0 || rev.Number <= by {
 			continue
 		}
@@ -149,8 +149,8 @@ func (h checkpointHistory) isRestored(c *checkpoint.Checkpoint) (bool, error) {
 	return by > 0, nil
 }
 
-// choose returns the checkpoints that a rollback restores. If all are in place already, it returns those, and isDone.
-func (h checkpointHistory) choose(back Back) (sources []*checkpoint.Checkpoint, isDone bool, err error) {
+// Choose returns the checkpoints that a rollback restores. If all are in place already, it returns those, and isDone.
+func (h CheckpointHistory) Choose(back Back) (sources []*checkpoint.Checkpoint, isDone bool, err error) {
 	all, err := h.findSources(back)
 	if err != nil {
 		return nil, false, h.suggestUpgradeRollback(err)
@@ -158,8 +158,8 @@ func (h checkpointHistory) choose(back Back) (sources []*checkpoint.Checkpoint, 
 	var restored []*checkpoint.Checkpoint
 	for _, c := range all {
 		first := c
-		if !back.namesCheckpoint() {
-			first = h.data.FirstAttempt(c)
+		if !back.NamesCheckpoint() {
+			first = h.Data.FirstAttempt(c)
 		}
 		inPlace, err := h.findRestored(first, c)
 		switch {
@@ -174,18 +174,18 @@ func (h checkpointHistory) choose(back Back) (sources []*checkpoint.Checkpoint, 
 	if len(sources) == 0 {
 		return restored, true, nil
 	}
-	if first := h.firstRevision(sources); !back.namesCheckpoint() && first < sources[0].Revision {
+	if first := h.firstRevision(sources); !back.NamesCheckpoint() && first < sources[0].Revision {
 		return nil, false, h.listChoices(fmt.Sprintf("the newest release had several attempts, and the later ones may have copied damaged data; the first is revision %d", first))
 	}
-	if err := h.refuseSkippedUpgrade(sources); err != nil && !back.namesCheckpoint() {
+	if err := h.refuseSkippedUpgrade(sources); err != nil && !back.NamesCheckpoint() {
 		return nil, false, err
 	}
 	return sources, false, h.refuseSharedData(sources)
 }
 
 // findRestored returns the checkpoint from first to last of one glyph whose data is in place, or nil.
-func (h checkpointHistory) findRestored(first, last *checkpoint.Checkpoint) (*checkpoint.Checkpoint, error) {
-	all := h.data.Checkpoints
+func (h CheckpointHistory) findRestored(first, last *checkpoint.Checkpoint) (*checkpoint.Checkpoint, error) {
+	all := h.Data.Checkpoints
 	for _, c := range all[slices.Index(all, first) : slices.Index(all, last)+1] {
 		if c != last && (c.Key != last.Key || c.IsDisplaced) {
 			continue
@@ -198,21 +198,21 @@ func (h checkpointHistory) findRestored(first, last *checkpoint.Checkpoint) (*ch
 }
 
 // findSources returns the selected checkpoints that --data-from names, or else those of the newest release.
-func (h checkpointHistory) findSources(back Back) ([]*checkpoint.Checkpoint, error) {
-	if len(h.data.Checkpoints) == 0 {
-		return nil, &NoTargetError{h.lineage, "it has no checkpoint", h.limitedTo().command() + " restores the code alone; the argument checkpoint makes a copy at each update"}
+func (h CheckpointHistory) findSources(back Back) ([]*checkpoint.Checkpoint, error) {
+	if len(h.Data.Checkpoints) == 0 {
+		return nil, &NoTargetError{h.Lineage, "it has no checkpoint", h.LimitedTo().command() + " restores the code alone; the argument checkpoint makes a copy at each update"}
 	}
-	if target := h.targetWithout(h.data.Checkpoints); target != "" {
+	if target := h.targetWithout(h.Data.Checkpoints); target != "" {
 		return nil, h.noCheckpointError(target)
 	}
-	sources := h.selected(h.data.Named(back.DataID, back.DataFrom))
+	sources := h.selected(h.Data.Named(back.DataID, back.DataFrom))
 	subject := cmp.Or(back.DataID, fmt.Sprint("revision ", back.DataFrom))
-	if !back.namesCheckpoint() {
+	if !back.NamesCheckpoint() {
 		revision, err := h.newestRelease()
 		if err != nil {
 			return nil, err
 		}
-		sources, subject = h.takenBy(revision), fmt.Sprintf("the newest release, revision %d,", revision)
+		sources, subject = h.TakenBy(revision), fmt.Sprintf("the newest release, revision %d,", revision)
 	}
 	switch target := h.targetWithout(sources); {
 	case target != "":
@@ -228,24 +228,24 @@ func (h checkpointHistory) findSources(back Back) ([]*checkpoint.Checkpoint, err
 }
 
 // targetWithout returns the first value of --target that selects none of some checkpoints, or "".
-func (h checkpointHistory) targetWithout(all []*checkpoint.Checkpoint) string {
-	for _, target := range h.targets {
-		if len(h.limitedTo(target).selected(all)) == 0 {
+func (h CheckpointHistory) targetWithout(all []*checkpoint.Checkpoint) string {
+	for _, target := range h.Targets {
+		if len(h.LimitedTo(target).selected(all)) == 0 {
 			return host.CommandText([]string{"--target", target})
 		}
 	}
 	return ""
 }
 
-func (h checkpointHistory) noCheckpointError(target string) error {
+func (h CheckpointHistory) noCheckpointError(target string) error {
 	return &NoTargetError{
-		h.lineage, target + " names no leaf with a checkpoint",
-		"with --data, --target takes a whole leaf: " + strings.Join(leavesOf(h.data.Checkpoints), " or ") + "; without --data, it restores the code alone",
+		h.Lineage, target + " names no leaf with a checkpoint",
+		"with --data, --target takes a whole leaf: " + strings.Join(LeavesOf(h.Data.Checkpoints), " or ") + "; without --data, it restores the code alone",
 	}
 }
 
-// leavesOf returns the sorted leaves of some checkpoints.
-func leavesOf(all []*checkpoint.Checkpoint) (leaves []string) {
+// LeavesOf returns the sorted leaves of some checkpoints.
+func LeavesOf(all []*checkpoint.Checkpoint) (leaves []string) {
 	for _, c := range all {
 		leaves = append(leaves, c.Leaf)
 	}
@@ -253,25 +253,25 @@ func leavesOf(all []*checkpoint.Checkpoint) (leaves []string) {
 }
 
 // refuseSharedData fails if a leaf that --target leaves out uses data of some checkpoints. Its code would be too new for that data.
-func (h checkpointHistory) refuseSharedData(sources []*checkpoint.Checkpoint) error {
-	if len(h.targets) == 0 {
+func (h CheckpointHistory) refuseSharedData(sources []*checkpoint.Checkpoint) error {
+	if len(h.Targets) == 0 {
 		return nil
 	}
-	snap, err := h.journal.Outline()
-	if err != nil || snap.Revision(h.lineage) == 0 {
+	snap, err := h.Journal.Outline()
+	if err != nil || snap.Revision(h.Lineage) == 0 {
 		return err
 	}
-	present, err := h.Revision(h.lineage, snap.Revision(h.lineage))
+	present, err := h.Revision(h.Lineage, snap.Revision(h.Lineage))
 	if err != nil {
 		return err
 	}
 	for _, other := range slices.DeleteFunc(present.Declared, func(d state.Declared) bool { return h.selects(d.Leaf) }) {
 		for _, g := range other.Glyphs {
 			for _, c := range sources {
-				if name := h.data.SharedData(c, g); name != "" {
+				if name := h.Data.SharedData(c, g); name != "" {
 					return &NoTargetError{
-						h.lineage, fmt.Sprintf("%s cannot be rolled back alone, because %s of the leaf %s uses %s too", c.Leaf, g.Key, other.Leaf, name),
-						"roll both back together, without --target: " + h.limitedTo().command("--data-from", h.data.NameOf(c)),
+						h.Lineage, fmt.Sprintf("%s cannot be rolled back alone, because %s of the leaf %s uses %s too", c.Leaf, g.Key, other.Leaf, name),
+						"roll both back together, without --target: " + h.LimitedTo().command("--data-from", h.Data.NameOf(c)),
 					}
 				}
 			}
@@ -281,16 +281,16 @@ func (h checkpointHistory) refuseSharedData(sources []*checkpoint.Checkpoint) er
 }
 
 // listChoices returns an error that lists the selected checkpoints, newest first.
-func (h checkpointHistory) listChoices(why string) error {
+func (h CheckpointHistory) listChoices(why string) error {
 	lines := []string{why + ". The choices are:"}
-	for _, c := range slices.Backward(h.selected(h.data.Checkpoints)) {
+	for _, c := range slices.Backward(h.selected(h.Data.Checkpoints)) {
 		before := "a failed release"
 		switch {
 		case c.IsDisplaced:
 			before = "a rollback"
-		case !h.data.IsKnown(c):
+		case !h.Data.IsKnown(c):
 			before = "a run that the journal lacks"
-		case h.hasSucceeded(c):
+		case h.HasSucceeded(c):
 			before = "a release"
 		}
 		lines = append(lines, fmt.Sprintf("  %s  %s, before %s: %s, %s", h.flagsFor(c), plan.DescribeAge(c.TakenAt, time.Now()), before, c.Key, port.DescribeData(c.Data())))
@@ -299,32 +299,32 @@ func (h checkpointHistory) listChoices(why string) error {
 	if strings.Contains(strings.Join(lines[1:], ""), " --target ") {
 		choice += " and its --target"
 	}
-	hint := "choose one with " + choice + ", or restore the code alone with " + h.limitedTo().command()
-	return &NoTargetError{h.lineage, strings.Join(lines, "\n"), hint}
+	hint := "choose one with " + choice + ", or restore the code alone with " + h.LimitedTo().command()
+	return &NoTargetError{h.Lineage, strings.Join(lines, "\n"), hint}
 }
 
 // flagsFor returns the flags that choose a checkpoint. They name its leaf if later releases have changed other leaves, which a
 // whole rollback would undo, too.
-func (h checkpointHistory) flagsFor(c *checkpoint.Checkpoint) string {
-	flags := []string{"--data-from", h.data.NameOf(c)}
-	isRelease := h.lineage != port.UpgradeLineage && !c.IsDisplaced && h.data.IsKnown(c)
-	if isRelease && len(h.targets) == 0 && h.canGoBackAlone([]*checkpoint.Checkpoint{c}, c.Revision) {
+func (h CheckpointHistory) flagsFor(c *checkpoint.Checkpoint) string {
+	flags := []string{"--data-from", h.Data.NameOf(c)}
+	isRelease := h.Lineage != port.UpgradeLineage && !c.IsDisplaced && h.Data.IsKnown(c)
+	if isRelease && len(h.Targets) == 0 && h.canGoBackAlone([]*checkpoint.Checkpoint{c}, c.Revision) {
 		flags = append(flags, "--target", c.Leaf)
 	}
 	return host.CommandText(flags)
 }
 
 // command returns a rollback of the selected leaves with some flags.
-func (h checkpointHistory) command(flags ...string) string {
-	if h.lineage == port.UpgradeLineage {
+func (h CheckpointHistory) command(flags ...string) string {
+	if h.Lineage == port.UpgradeLineage {
 		return host.CommandText(append([]string{"golem", "rollback", "--upgrade"}, flags...))
 	}
 	argv := append([]string{"golem", "rollback"}, flags...)
-	for _, target := range h.targets {
+	for _, target := range h.Targets {
 		argv = append(argv, "--target", target)
 	}
-	if h.hasOthers {
-		argv = append(argv, "--name", h.lineage)
+	if h.HasOthers {
+		argv = append(argv, "--name", h.Lineage)
 	}
 	return host.CommandText(argv)
 }
