@@ -239,11 +239,12 @@ func (e *engine) approve(ctx context.Context) error {
 // start records the approval time, prepares the runRecord, and journals the directories that somebody has moved.
 func (e *engine) start() error {
 	e.report.approvedAt = e.Now()
-	policy, err := runPolicy(e.Options, e.plan)
+	policy, err := writtenPolicy(e.Options, e.plan)
 	if err != nil {
 		return err
 	}
 	ties := newLeafTies(e.plan, policy)
+	ties.GoesBack = e.Back != nil || e.Destroy
 	e.record = &runRecord{Run: e.Run, host: e.Host, now: e.Now, ties: ties, triggers: newTriggerLog(e.plan, ties)}
 	e.record.Lineage, e.record.Checkout = e.Lineage, cmp.Or(e.Run.Checkout, e.plan.Checkout)
 	if e.Scroll != nil && e.Scroll.Defaulted && e.plan.Revision == 0 {

@@ -101,6 +101,7 @@ func (x *executor) run(ctx context.Context) error {
 	}
 	x.startRest(ctx)
 	err := x.undoLeavesAtFault(ctx)
+	x.noteLoadedIfWorse(ctx)
 	for _, err := range x.removedUnitErrors {
 		x.failFinishedLeaf(plan.WaveLeaf, err)
 	}

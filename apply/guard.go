@@ -50,9 +50,18 @@ type checkResults struct {
 // forgetResults drops the cached results, because the host has changed, or a change has just taken effect.
 func (g *healthGuard) forgetResults() { g.cached = checkResults{} }
 
-// runPolicy returns the policy for the whole run. A rollback or destroy may have no scroll, so it gets the host's
-// policy combined with the last apply's, and any on_worse other than "ignore" becomes "report".
+// runPolicy returns the policy for the whole run. In a rollback or destroy, any on_worse other than "ignore" becomes "report".
 func runPolicy(o Options, p *plan.Plan) (scrolls.Policy, error) {
+	policy, err := writtenPolicy(o, p)
+	if (o.Back != nil || o.Destroy) && policy.OnWorse != ignoreWorse {
+		policy.OnWorse = reportOnWorse
+	}
+	return policy, err
+}
+
+// writtenPolicy returns the outermost scroll's policy. A rollback or destroy may have no scroll, so it gets the host's policy
+// combined with the last apply's.
+func writtenPolicy(o Options, p *plan.Plan) (scrolls.Policy, error) {
 	if o.Back == nil && !o.Destroy {
 		return p.PolicyAt(""), nil
 	}
@@ -64,9 +73,6 @@ func runPolicy(o Options, p *plan.Plan) (scrolls.Policy, error) {
 			policy.IgnoreChecks += "\n" + was.IgnoreChecks
 			break
 		}
-	}
-	if policy.OnWorse != ignoreWorse {
-		policy.OnWorse = reportOnWorse
 	}
 	return policy, err
 }
@@ -184,6 +190,14 @@ func (g *healthGuard) isOnlyChangingLeaf(leaf string) bool {
 	return g.changingLeaves[leaf] && leaf != plan.WaveLeaf
 }
 
+// onlyFiresForEarlierRun reports whether a leaf changes nothing itself, and brings an unproven change to its unit. That change
+// is then the suspect, which worse_fault.go judges.
+func (g *healthGuard) onlyFiresForEarlierRun(leaf string) bool {
+	isChanging := false
+	eachChangingTurn(g.plan, func(other string, _ *port.Turn) { isChanging = isChanging || other == leaf })
+	return !isChanging && g.plan.HasUnprovenCause(leaf)
+}
+
 // compare returns the checks that passed before the run and fail now, using cached results where possible. It runs the
 // built-in checks and, if the argument all is true, the scrolls' checks too. The ending leaves count as settled.
 func (g *healthGuard) compare(ctx context.Context, all bool, ending ...string) []checks.Failure {
@@ -213,7 +227,7 @@ func (g *healthGuard) compare(ctx context.Context, all bool, ending ...string) [
 // leaves change the host too, it only calls checkDowngrades.
 func (g *healthGuard) checkAfterLeaf(ctx context.Context, leaf string) error {
 	upgrade := g.plan.Upgrade
-	if g.onWorse() != failLeafOnWorse || !g.isOnlyChangingLeaf(leaf) {
+	if g.onWorse() != failLeafOnWorse || !g.isOnlyChangingLeaf(leaf) || g.onlyFiresForEarlierRun(leaf) {
 		return g.checkDowngrades(ctx, leaf)
 	}
 	defer g.events.beginActivity(Activity{Leaf: leaf, What: "checking that the host still works"})()

@@ -17,6 +17,8 @@ import (
 type leafTies struct {
 	OnWorse string   `json:"on_worse,omitempty"`
 	Keeps   []string `json:"keeps,omitempty"` // the leaves with on_exhaust = "keep"
+	// GoesBack is set for a rollback or a destroy, which undoes none of its own leaves to mend another.
+	GoesBack bool `json:"goes_back,omitempty"`
 	// Needs also has the earlier leaves that change a key which a leaf declares, too.
 	Needs needsGraph `json:"needs,omitempty"`
 }
@@ -51,6 +53,8 @@ func (t *leafTies) whyStays(leaf string, applied map[string][]*state.Step) strin
 	switch {
 	case t.OnWorse == reportOnWorse || t.OnWorse == ignoreWorse:
 		return `on_worse is "` + t.OnWorse + `"`
+	case t.GoesBack:
+		return "this run is itself an undo"
 	case slices.Contains(t.Keeps, leaf):
 		return whyKept
 	case whyIrreversible(applied[leaf]) != nil:

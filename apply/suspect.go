@@ -31,7 +31,7 @@ func (c *suspect) since() string {
 	if c.earlier == nil {
 		return ""
 	}
-	return fmt.Sprintf("its change of revision %d, ", c.earlier.Revision)
+	return fmt.Sprintf("(the change of revision %d) ", c.earlier.Revision)
 }
 
 // isApplied reports whether the change is on the host.

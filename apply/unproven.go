@@ -45,7 +45,9 @@ func (x *executor) whyUnprovenStays(change *plan.Unproven, running *leafRun) str
 	if x.policyOf(change.Leaf).OnExhaust == "keep" { // the plan may have left the leaf out
 		return whyKept
 	}
-	if why := x.history.ties.whyStays(change.Leaf, applied); why != "" {
+	ties := *x.history.ties
+	ties.GoesBack = false // the change is not one of the rollback's own
+	if why := ties.whyStays(change.Leaf, applied); why != "" {
 		return why
 	}
 	newest := map[string]*state.Step{}

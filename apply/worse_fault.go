@@ -38,6 +38,19 @@ func (x *executor) undoLeavesAtFault(ctx context.Context) error {
 	}
 }
 
+// noteLoadedIfWorse counts the unproven changes that the run has loaded among its own, if the host stays worse. The way back
+// then leads to a revision before those changes.
+func (x *executor) noteLoadedIfWorse(ctx context.Context) {
+	if len(x.history.loaded) == 0 || x.guard.onWorse() == ignoreWorse || len(x.guard.lookAfterRun(ctx)) == 0 {
+		return
+	}
+	for _, change := range x.history.loaded {
+		if len(change.Steps) > 0 {
+			x.report.leaf(change.Leaf).noteUnproven(change.Revision)
+		}
+	}
+}
+
 // searchForWorse returns the search for a broken check that has suspects, or nil. It marks that check in isSearched.
 func (x *executor) searchForWorse(worse []checks.Failure, isSearched map[checks.Failure]bool) *faultSearch {
 	if only := x.onlyChange(); only != nil && len(worse) > 0 && len(isSearched) == 0 {

@@ -102,7 +102,7 @@ func (pl *planner) noteUnproven() {
 	p := pl.plan
 	onWorse := p.PolicyAt("").OnWorse
 	fires := slices.ContainsFunc(p.Triggers, func(t Trigger) bool { return !t.Left && len(p.unprovenCauses[t.dueID()]) > 0 })
-	if !fires || pl.Back != nil || (onWorse != "" && onWorse != "rollback") {
+	if !fires || (onWorse != "" && onWorse != "rollback") {
 		return
 	}
 	var names []string

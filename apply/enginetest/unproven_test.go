@@ -191,6 +191,61 @@ func TestAPendingTriggerNeverFiresOnBytesThatTheRunReplaces(t *testing.T) {
 	}
 }
 
+func TestARollbackThatFiresAPendingTriggerUndoesAnUnprovenTypo(t *testing.T) {
+	h := newReaderHost(t, "")
+	release := func(app, other string) *scrolls.Scroll {
+		return applytest.ScrollOf(writer("app", "a", app), writer("other", "a", other), declarer("unit", "a", "restart_on"))
+	}
+	var r *apply.Report
+	for _, o := range []apply.Options{
+		{Scroll: release("1", "1")},
+		{Scroll: release("fails", "1"), Choice: plan.MakeChoice([]string{"app"}, nil)},
+		{Scroll: release("fails", "2"), Choice: plan.MakeChoice([]string{"other"}, nil)},
+		{Back: &revisions.Back{To: 2}},
+	} {
+		var err error
+		if r, err = h.runAs(t.Context(), o); err != nil {
+			t.Fatal(err)
+		}
+	}
+	applytest.Says(t, strings.Join(r.Plan.Notes, " "), "golem undoes the change that set it off: app in revision 2")
+	if h.wantInEffect("after the rollback"); !r.Partial() || h.setting("a", "app")+h.setting("a", "other") != "11" {
+		t.Errorf("the files have %q:\n%s", h.Config("/etc/a.d"), applytest.ReportText(t, r))
+	}
+}
+
+// judgedElsewhere has the file, its trigger and the check in three leaves.
+func judgedElsewhere(content, motd string) []*scrolls.Leaf {
+	site := probing(withoutJitter(applytest.LeafOf("site", applytest.FileGlyph("/etc/site", ""))), "a")
+	return []*scrolls.Leaf{writer("app", "a", content), applytest.LeafOf("motd", applytest.FileGlyph("/etc/motd", motd)), declarer("unit", "a", "reload_on"), site}
+}
+
+func hostWithUnprovenWrongValue(t *testing.T) *readerHost {
+	h := newReaderHost(t, "")
+	h.askServers()
+	h.apply(judgedElsewhere("1", "1")...)
+	o := apply.Options{Scroll: applytest.ScrollOf(judgedElsewhere("wrong", "1")...), Choice: plan.MakeChoice([]string{"app"}, nil)}
+	if _, err := h.runAs(t.Context(), o); err != nil {
+		t.Fatal(err)
+	}
+	return h
+}
+
+func TestAnUnprovenChangeThatBreaksAThirdLeafsCheckIsUndoneAndReloaded(t *testing.T) {
+	h := hostWithUnprovenWrongValue(t)
+	r := h.apply(judgedElsewhere("wrong", "1")...)
+	wantOutcomes(t, r, "rolled_back", "settled", "settled", "settled")
+	if h.wantInEffect("at the end"); len(r.Worse) > 0 {
+		t.Errorf("the host stays worse: %v", r.Worse)
+	}
+}
+
+func TestTheWayBackFromABreakLeadsBeforeAnUnprovenChangeThatTheRunLoaded(t *testing.T) {
+	h := hostWithUnprovenWrongValue(t)
+	applytest.Says(t, applytest.ReportText(t, h.apply(judgedElsewhere("wrong", "2")...)), "golem rollback --name run --to 1")
+	applytest.Says(t, h.apply(judgedElsewhere("wrong", "2")...).Broken[0].Hint, "golem rollback --name run --to 1")
+}
+
 func TestAnUnprovenChangeStaysByTheRulesOfAFinishedLeaf(t *testing.T) {
 	for why, arrange := range map[string]func(h *readerHost, s *scrolls.Scroll){
 		`its on_exhaust is "keep"`: func(_ *readerHost, s *scrolls.Scroll) { s.Leaves[1].Policy.OnExhaust = "keep" },

@@ -92,7 +92,7 @@ func (v *liveView) handleEvent(ev apply.Event) {
 	case "retrying":
 		l.attempt, l.waiting = ev.Attempt+1, fmt.Sprintf("attempt %d", ev.Attempt+1)
 	case "undone":
-		l.done, l.failed, l.outcome = 0, false, ""
+		l.done, l.failed, l.outcome, l.waiting = 0, false, "", "undone "+ev.Message
 	case "failed":
 		l.failed = true
 	case "leaf_ended":

@@ -175,6 +175,9 @@ func (opts *planOptions) writePlan(pl *planner, p *plan.Plan) error {
 	env := pl.env
 	p.Paused = opts.effectivePause(env) // annotate was skipped if the plan is empty
 	pl.addInventoryNotes(p)
+	if p.HasBreaks() && p.Empty() { // a plan runs no check
+		p.Notes = append(p.Notes, "An earlier run broke a check. While that check fails, an apply exits 3. golem status has the ways on.")
+	}
 	if err := opts.step.separate(); err != nil {
 		return err
 	}

@@ -65,6 +65,7 @@ func testRememberedBreak(t *testing.T, m *machine.Machine) {
 		harness.SaysAll(t, m.Golem(3, "apply", "--auto-approve", "--quiet", machine.Site).Stdout, ways...)
 	}
 	harness.SaysAll(t, m.Golem(3, "status").Stdout, ways...)
+	harness.Says(t, m.Plan(), "An earlier run broke a check")
 	harness.SaysAll(t, m.Golem(3, "apply", "--auto-approve", "--json", machine.Site).Stdout, `"outcome":"partial"`, `"broken":[{`)
 
 	declare("", "/srv/ww", "3")

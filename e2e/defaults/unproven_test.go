@@ -54,7 +54,12 @@ func TestAChangeIsUnprovenUntilItsTriggerHasPassed(t *testing.T) {
 			}
 		}
 	}
-	target := func() { m.Apply("--target", "mem") }
+	target := func() {
+		harness.Says(t, m.Apply("--target", "mem").Stdout, "Its trigger is pending")
+		if said := m.Run("golem", "status").Stdout; !strings.Contains(said, "golem apply") || strings.Contains(said, "systemctl restart") {
+			t.Errorf("status advises a restart on the unproven change:\n%s", said)
+		}
+	}
 	andReboot := func(cut func()) func() { return func() { cut(); m.RebootDegraded() } }
 	for _, c := range []struct {
 		name, unit string

@@ -132,6 +132,9 @@ func (l *timeline) advise(w *port.World, pending []Pending, format string, canTr
 		if !canAddTrigger || files[0].RemovedFrom != "" || !slices.ContainsFunc(files, canTrigger) {
 			instruction, fix = "To load the change, run:", f.Fix
 		}
+		if fix == f.Fix && !isOfOtherScroll && awaitsTrigger(w, files) {
+			instruction, fix = pendingTriggerAdvice, "golem apply"
+		}
 		all = append(all, f.withFix(w.Host, instruction, fix))
 	}
 	return all

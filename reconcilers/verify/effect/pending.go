@@ -100,6 +100,30 @@ func (p Pending) isLoadedBy(t port.Trigger, g *scrolls.Glyph, resource string) b
 	return slices.Contains(p.units(), resource) && satisfies(t.Action, p.Needs) && triggers.Of(t, g).CoversFile(p.Key, p.Path)
 }
 
+// A restart by hand would load an unproven change without the undo of an apply.
+const pendingTriggerAdvice = "Its trigger is pending. To fire it, with an undo if the change fails, run:"
+
+// awaitsTrigger reports whether an applied glyph has a trigger that has yet to fire for all of one unit's files.
+func awaitsTrigger(w *port.World, files []Pending) bool {
+	return !slices.ContainsFunc(files, func(p Pending) bool { return p.Fired || !p.hasAppliedTrigger(w) })
+}
+
+func (p Pending) hasAppliedTrigger(w *port.World) bool {
+	for _, unit := range p.units() {
+		record := cmp.Or(w.Record(port.UnitSort, unit), w.Record(port.ProcessSort, strings.TrimSuffix(unit, ".service")))
+		if record == nil {
+			continue
+		}
+		for _, layer := range record.Layers {
+			loads := func(t port.Trigger) bool { return p.isLoadedBy(t, layer.Glyph, record.Resource) }
+			if slices.ContainsFunc(port.TriggersOf(layer.Glyph), loads) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // scroll returns the name of the scroll under which golem status lists p, or "".
 func (p Pending) scroll(w *port.World) string { return cmp.Or(scrollOf(w, p.Path), p.RemovedFrom) }
 
@@ -216,7 +240,11 @@ func Status(ctx context.Context, w *port.World, stored string, ignore []string) 
 	for scroll, own := range byScroll {
 		for _, files := range groupByUnit(own) {
 			f := describe(files, "%s has not been %[3]sed since %[2]s changed.")
-			findings[scroll] = append(findings[scroll], f.withFix(w.Host, "Run:", f.Fix))
+			instruction, fix := "Run:", f.Fix
+			if awaitsTrigger(w, files) {
+				instruction, fix = pendingTriggerAdvice, "golem apply"
+			}
+			findings[scroll] = append(findings[scroll], f.withFix(w.Host, instruction, fix))
 		}
 	}
 	return findings
