@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"golem/apply/revisions"
+	"golem/plan"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/facts"
 	"golem/scrolls"
@@ -304,7 +305,9 @@ func (e *engine) reportFailedUndos() {
 // reportExcluded reports the leaves that were left out of the plan as skipped.
 func (e *engine) reportExcluded() {
 	for _, leaf := range slices.Sorted(maps.Keys(e.excluded)) {
-		e.events.leafFailed(e.report, leaf, e.excluded[leaf])
+		for _, err := range plan.Reasons(e.excluded[leaf]) {
+			e.events.leafFailed(e.report, leaf, err)
+		}
 		e.report.leaf(leaf).Outcome = Skipped
 	}
 }

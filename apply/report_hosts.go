@@ -295,7 +295,9 @@ func HostTableWith(out *plan.Printer, runs []HostRun, hintFor func(hint string, 
 			err = errors.Join(err, out.Say("  %s", plan.Printable(f.Point)))
 		}
 		if f.Hint != "" {
-			err = errors.Join(err, out.Say("  hint: %s", plan.Printable(hintFor(f.Hint, f.runs))))
+			for line := range strings.SplitSeq("hint: "+hintFor(f.Hint, f.runs), "\n") {
+				err = errors.Join(err, out.Say("  %s", plan.Printable(line)))
+			}
 		}
 	}
 	verdict := out.Good("All done") + fmt.Sprintf(": %s.", plan.Count(hostCount, "host", "hosts"))

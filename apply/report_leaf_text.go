@@ -110,6 +110,9 @@ func (l *LeafReport) summary() string {
 		if len(l.Glyphs) == 0 && len(l.Failures) > 0 {
 			text = "not planned; the next run tries again"
 		}
+		if len(l.Failures) > 0 && plan.IsRefusal(l.Failures[0].err) {
+			text = "refused; nothing of it was changed"
+		}
 		if l.isBlocked() {
 			text = "left out by --no-repeat"
 		}

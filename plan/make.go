@@ -83,7 +83,8 @@ type planner struct {
 	problems problems
 }
 
-// Make computes a plan. Glyphs that cannot be applied on this host are reported as diagnostics in the error.
+// Make computes a plan. Glyphs that cannot be applied on this host are reported as diagnostics in the error, and those
+// that would do a harm as refusals.
 func Make(in Input) (*Plan, error) {
 	if in.Context == nil {
 		in.Context = context.Background()
@@ -137,6 +138,9 @@ func Make(in Input) (*Plan, error) {
 		if err := pl.problems.combined(pl.Context, pl.Scroll); err != nil {
 			return nil, err
 		}
+	}
+	if err := pl.refuseHarms(); err != nil {
+		return nil, err
 	}
 	pl.listJournalUpdates()
 	pl.copyUpgradeDetails()

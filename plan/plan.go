@@ -43,8 +43,10 @@ type Head struct {
 	Upgrade *port.Upgrade `json:"Upgrade,omitempty"`
 	// Notes are remarks for the user, like limits of the plan's accuracy.
 	Notes []string `json:"Notes,omitempty"`
-	// Unplanned lists the leaves that were skipped because something that they need is temporarily unavailable.
+	// Unplanned lists the leaves that are refused, or need something that is temporarily unavailable.
 	Unplanned []Unplanned `json:"Unplanned"`
+	// LeftHarms lists the harms that the host has from glyphs which the run does not change. golem status shows them.
+	LeftHarms []port.Harm `json:"-"`
 	// NotBooted is true in a chroot, and with --for-image. WaitsForBoot lists the work that needs a running system.
 	NotBooted    bool             `json:"NotBooted,omitempty"`
 	WaitsForBoot []firstboot.Item `json:"WaitsForBoot,omitempty"`

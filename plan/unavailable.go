@@ -14,8 +14,8 @@ import (
 	"golem/state"
 )
 
-// RetryWithoutUnavailable calls try. If that fails because something like the network is unavailable, it excludes the
-// affected leaves and their dependents, and calls try again. Leaves with unreadable data blocks are excluded from the
+// RetryWithoutUnavailable calls try. If that fails because something like the network is unavailable, or with refusals, it
+// excludes the affected leaves and their dependents, and calls try again. Leaves with unreadable data blocks are excluded from the
 // start. It returns the error of each excluded leaf. It fails if no leaf remains, or if try fails for another reason.
 func RetryWithoutUnavailable(ctx context.Context, in Part, try func(*Choice) error) (map[string]error, error) {
 	lacking, choice := in.excludeUnreadableData()
@@ -24,8 +24,8 @@ func RetryWithoutUnavailable(ctx context.Context, in Part, try func(*Choice) err
 	}
 	in.Choice = choice
 	err := try(in.Choice)
-	for missing := new(port.UnavailableError); err != nil && errors.As(err, &missing); {
-		without, whole := in.affectedLeaves(missing)
+	for byKey := errorsOfGlyphs(err); byKey != nil; byKey = errorsOfGlyphs(err) {
+		without, whole := in.affectedLeaves(byKey)
 		if whole || len(without) == 0 {
 			return lacking, err
 		}
@@ -33,11 +33,30 @@ func RetryWithoutUnavailable(ctx context.Context, in Part, try func(*Choice) err
 		choice.Excludes = slices.Concat(choice.Excludes, slices.Sorted(maps.Keys(without)))
 		in.Choice = &choice
 		maps.Copy(lacking, without)
-		if err = try(in.Choice); err != nil && !errors.As(err, new(*port.UnavailableError)) && ctx.Err() == nil {
-			return lacking, missing
+		first := err
+		if err = try(in.Choice); err != nil && errorsOfGlyphs(err) == nil && ctx.Err() == nil {
+			return lacking, first
 		}
 	}
 	return lacking, err
+}
+
+// errorsOfGlyphs returns the errors in err by their glyphs, if those stop only the glyphs' leaves. Otherwise it returns nil.
+func errorsOfGlyphs(err error) map[scrolls.Key][]error {
+	byKey := map[scrolls.Key][]error{}
+	if missing, ok := errors.AsType[*port.UnavailableError](err); ok {
+		for _, key := range missing.Keys {
+			byKey[key] = []error{missing.Err}
+		}
+		return byKey
+	}
+	for _, r := range refusalsIn(err) {
+		byKey[r.Key] = append(byKey[r.Key], r)
+	}
+	if len(byKey) == 0 {
+		return nil
+	}
+	return byKey
 }
 
 // A Part is a scroll together with its applied glyphs and the --target and --exclude selection of a run.
@@ -48,9 +67,9 @@ type Part struct {
 	Choice  *Choice // nil for everything
 }
 
-// affectedLeaves returns an error for each selected leaf that contains an unavailable key or depends on such a leaf.
+// affectedLeaves returns an error for each selected leaf that contains a key of byKey or depends on such a leaf.
 // The second result is true if all selected leaves are affected, or if the selection is invalid.
-func (p Part) affectedLeaves(missing *port.UnavailableError) (leaves map[string]error, whole bool) {
+func (p Part) affectedLeaves(byKey map[scrolls.Key][]error) (leaves map[string]error, whole bool) {
 	picks, err := p.Choice.Pick(p.Scroll, p.Lineage, p.Applied)
 	if err != nil {
 		return nil, true
@@ -61,8 +80,13 @@ func (p Part) affectedLeaves(missing *port.UnavailableError) (leaves map[string]
 		if !picks.Has(n.id) {
 			continue
 		}
-		if run = append(run, n.leaf); slices.Contains(missing.Keys, n.key) {
-			leaves[n.leaf] = missing.Err
+		run = append(run, n.leaf)
+		for _, err := range byKey[n.key] {
+			if earlier := leaves[n.leaf]; earlier == nil {
+				leaves[n.leaf] = err
+			} else if !errors.Is(earlier, err) {
+				leaves[n.leaf] = errors.Join(earlier, err)
+			}
 		}
 	}
 	if p.Scroll != nil {
@@ -79,6 +103,9 @@ func (p Part) affectedLeaves(missing *port.UnavailableError) (leaves map[string]
 type Unplanned struct {
 	Leaf   string `json:"leaf"`
 	Reason string `json:"reason"`
+	// Refused is set if the leaf waits for an edit of the scroll, and Hint has that edit.
+	Refused bool   `json:"refused,omitempty"`
+	Hint    string `json:"hint,omitempty"`
 
 	err error
 }
@@ -86,7 +113,11 @@ type Unplanned struct {
 // Lack records the leaves that could not be planned, as returned by RetryWithoutUnavailable.
 func (p *Plan) Lack(leaves map[string]error) {
 	for _, leaf := range slices.Sorted(maps.Keys(leaves)) {
-		p.Unplanned = append(p.Unplanned, Unplanned{leaf, validUTF8(p.Redact(leaves[leaf].Error())), leaves[leaf]})
+		u := Unplanned{Leaf: leaf, Reason: validUTF8(p.Redact(leaves[leaf].Error())), err: leaves[leaf]}
+		if first, ok := errors.AsType[*Refusal](u.err); ok {
+			u.Refused, u.Hint = true, first.Hint()
+		}
+		p.Unplanned = append(p.Unplanned, u)
 	}
 }
 
@@ -102,9 +133,27 @@ func (p *Plan) Lacks() error {
 }
 
 func (out *Printer) writeUnplanned(b *strings.Builder, all []Unplanned) {
-	var names []string
+	var refused, waiting, names []string
 	for _, u := range all {
-		names = append(names, u.Leaf)
+		switch {
+		case u.Refused:
+			refused = append(refused, u.Leaf)
+		case errors.As(u.err, new(*NeedsError)):
+			waiting = append(waiting, u.Leaf)
+		default:
+			names = append(names, u.Leaf)
+		}
+	}
+	if len(names) > 0 || len(refused) == 0 {
+		names, waiting = append(names, waiting...), nil
+		slices.Sort(names)
+	}
+	if len(refused) > 0 {
+		text := "Refused, and left as it is: " + strings.Join(truncateList(refused), ", ") + "."
+		if len(waiting) > 0 {
+			text += " These wait for it: " + strings.Join(truncateList(waiting), ", ") + "."
+		}
+		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.WrapParagraph(Printable(text))))
 	}
 	if len(names) > 0 {
 		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.WrapParagraph(Printable(fmt.Sprintf(

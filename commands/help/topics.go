@@ -87,6 +87,7 @@ func topics() map[string]topic {
 		"releases":      {page: "reference/releases", title: "Releases, and changes that were undone"},
 		"rollouts":      {page: "reference/rollouts", title: "Rollouts"},
 		"runs":          {page: "reference/runs", title: "How a run proceeds"},
+		"refusals":      {page: "reference/refusals", title: "Harms that golem refuses"},
 		"scan-rules":    {page: "reference/scan-rules", title: "What `golem adopt` finds"},
 		"secret-rules":  {page: "reference/secret-rules", title: "Where secrets show and stay"},
 		"status-rules":  {page: "reference/status-rules", title: "Problems, commits and pauses"},

@@ -61,7 +61,7 @@ func (r *runner) mustWait(err error) bool {
 		return true
 	}
 	mayNeedService := errors.As(err, new(*scrolls.Diagnostics)) || errors.As(err, new(*port.UnavailableError))
-	return mayNeedService && r.opts.isUnattended() && r.hasSeenStop()
+	return mayNeedService && !plan.IsRefusal(err) && r.opts.isUnattended() && r.hasSeenStop()
 }
 
 // hasSeenStop reports whether a backup has units stopped, or may have had while the run was planning.
@@ -88,11 +88,14 @@ func (r *runner) applyHeldOff(ctx context.Context, reboot *reboot, o apply.Optio
 	}
 	o.Approve = func(*plan.Plan) (bool, error) { return false, errHeldOff }
 	report, err := reboot.runApply(ctx, o)
-	if err == nil && report.Plan.Lacks() != nil && r.hasSeenStop() { // the server of a database may be stopped
+	if err == nil && mayLackServer(report.Plan) && r.hasSeenStop() { // the server of a database may be stopped
 		err = errHeldOff
 	}
 	return report, err
 }
+
+// mayLackServer reports whether a leaf was left out for another reason than a refusal.
+func mayLackServer(p *plan.Plan) bool { return p.Lacks() != nil && !plan.IsRefusal(p.Lacks()) }
 
 // announceAtEachLeaf wraps a run's listener. The run that sets up the module restic can only announce itself afterwards.
 func (r *runner) announceAtEachLeaf(tell func(apply.Event)) func(apply.Event) {

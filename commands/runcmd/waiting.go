@@ -42,7 +42,7 @@ func (pl *planner) waits(g goal, p *plan.Plan, err error) bool {
 	} else {
 		err = lackOnHost(g, err)
 	}
-	if err == nil || !pl.mayWait() {
+	if err == nil || plan.IsRefusal(err) || !pl.mayWait() {
 		return false
 	}
 	if reason := fleet.WaitingReason(err, pl.env.UI.Redactor()); pl.env.Job != nil {

@@ -65,7 +65,7 @@ func (v *validator) run(ctx context.Context) error {
 	case len(hosts) > 0:
 		return v.validateHosts(ctx, hosts)
 	case v.out == nil && runtime.GOOS == "linux": // this machine may be the scroll's host
-		return v.env.WithHost(func() error { return v.printResult(v.loader.LoadWithoutData(ctx)) })
+		return v.env.WithHost(func() error { return v.printResult(unlessRefused(v.loader.LoadWithoutData(ctx))) })
 	}
 	path, err := v.loader.ScrollPathFor(nil)
 	if err != nil {
@@ -84,13 +84,24 @@ func (v *validator) run(ctx context.Context) error {
 // loadOffline loads one of a host's scrolls without connecting to the host, and collects its files for --out.
 func (v *validator) loadOffline(ctx context.Context, h *fleet.Host, path string) (*scrolls.Scroll, error) {
 	if v.out == nil {
-		return scrolls.Load(path, v.loader.OfflineOptions(ctx, h.InventoryEntry))
+		return unlessRefused(scrolls.Load(path, v.loader.OfflineOptions(ctx, h.InventoryEntry)))
 	}
 	scroll, declared, err := v.loader.LoadPreview(ctx, h.InventoryEntry, path)
-	if err != nil {
+	if scroll, err = unlessRefused(scroll, err); err != nil {
 		return nil, err
 	}
 	return scroll, v.out.Add(h.Name, declared)
+}
+
+// unlessRefused returns the result of a load, or the diagnostics of the harms that the scroll's text shows.
+func unlessRefused(scroll *scrolls.Scroll, err error) (*scrolls.Scroll, error) {
+	if err == nil {
+		err = plan.RefuseText(scroll)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return scroll, nil
 }
 
 func (v *validator) writeOut() (err error) {

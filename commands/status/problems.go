@@ -35,6 +35,7 @@ const (
 	Unit     ProblemKind = "unit"
 	Failed   ProblemKind = "failed"
 	Drained  ProblemKind = "drained"
+	Harm     ProblemKind = "harm"
 	Drift    ProblemKind = "drift"
 
 	NotApplied ProblemKind = "not_applied"
@@ -57,7 +58,7 @@ const (
 )
 
 var kindsBySeverity = [...]ProblemKind{
-	NoAnswer, Undo, Waiting, Check, Unit, Failed, Drained, Drift, MissedRollback, NotApplied, Behind, Differs,
+	NoAnswer, Undo, Waiting, Check, Unit, Failed, Drained, Harm, Drift, MissedRollback, NotApplied, Behind, Differs,
 	Confirm, Effect, Paused, RolledBack, Clock, OtherUnit, Reboot, KeptBack, Upgrade, Note,
 }
 

@@ -248,6 +248,9 @@ func (c *collector) driftOf(ctx context.Context, name string) []status.Finding {
 		return nil
 	}
 	c.addEditedCheckouts(name, p)
+	for _, h := range p.LeftHarms {
+		c.AddProblem(status.Harm, name, c.env.UI.OneLine(string(h.Key)+": "+h.Left), h.ShortAdvice())
+	}
 	all := []status.Finding{}
 	for _, moved := range plan.CompareDrift(p, nil).Moved {
 		applied, _ := c.snap.InForce(moved.Key)

@@ -22,6 +22,8 @@ type Kind struct {
 	// Form, if set, returns a variant of the kind for these attributes, as for ensure = "absent", or nil for the kind
 	// itself. A variant may have another Sort, and so another reconciler.
 	Form func(a scrolls.Attrs) *Kind
+	// Harms returns the harms that a glyph's text shows, on any host. Turn.Harms has those that depend on the host.
+	Harms func(*scrolls.Glyph) []Harm
 	// Triggers lists the actions that a glyph requests when other glyphs change.
 	Triggers func(*scrolls.Glyph) []Trigger
 	// Keeps lists the paths that a non-path glyph uses, so that golem does not remove their parent directories.

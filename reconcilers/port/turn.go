@@ -105,6 +105,8 @@ type Turn struct {
 	// Upgrade has the plan's details for `golem upgrade`. It is nil for all other turns.
 	Upgrade *Upgrade
 
+	// Harms are the reasons to refuse a glyph in Set. Turn or Prepare adds them, whatever the run does with the glyph.
+	Harms []Harm
 	// Warnings are shown in the plan if the host or the journal changes. A warning with Standing set is always shown.
 	Warnings []Warning
 	// NeedsReview, if set, is the reason why an unattended run must leave out this change's leaf.

@@ -1,0 +1,143 @@
+package plan
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// A Refusal is the error of a leaf in which a glyph would do a harm. Its texts have no secret.
+type Refusal struct {
+	port.Harm
+	at     scrolls.Place
+	scroll *scrolls.Scroll
+}
+
+func (r *Refusal) Error() string { return "refuse " + string(r.Key) + ": " + r.What }
+
+// Hint returns the lines to write.
+func (r *Refusal) Hint() string { return r.Advice() }
+
+// Unwrap returns the refusal as a diagnostic, with the source of its glyph.
+func (r *Refusal) Unwrap() error { return r.scroll.Diagnose(r.problem()) }
+
+func (r *Refusal) problem() scrolls.PlacedProblem {
+	detail := string(r.Key) + ": " + r.What + ".\n\nWrite" + strings.TrimPrefix(r.Advice(), "write")
+	return scrolls.PlacedProblem{At: r.at, Problem: scrolls.Problem{Attr: r.Argument, Summary: "Refused", Detail: detail}}
+}
+
+// IsRefusal reports whether err is, or has, a Refusal.
+func IsRefusal(err error) bool { return errors.As(err, new(*Refusal)) }
+
+// Reasons returns each refusal of a leaf's error, or else only that error.
+func Reasons(err error) (all []error) {
+	for _, r := range refusalsIn(err) {
+		all = append(all, r)
+	}
+	if all == nil {
+		return []error{err}
+	}
+	return all
+}
+
+// refusalsIn returns the refusals that err is made of, or nil if it has another error.
+func refusalsIn(err error) (all []*Refusal) {
+	switch err := err.(type) { //nolint:errorlint // a wrapped refusal has lost its leaf
+	case *Refusal:
+		return []*Refusal{err}
+	case interface{ Unwrap() []error }:
+		for _, one := range err.Unwrap() {
+			found := refusalsIn(one)
+			if found == nil {
+				return nil
+			}
+			all = append(all, found...)
+		}
+	}
+	return all
+}
+
+func newRefusal(s *scrolls.Scroll, secrets *scrolls.Secrets, g *scrolls.Glyph, h port.Harm) *Refusal {
+	hide := func(text string) string { return validUTF8(secrets.Redact(text, g.Key)) }
+	h.Key, h.What, h.Left, h.Cures = g.Key, hide(h.What), hide(h.Left), slices.Clone(h.Cures)
+	for i, cure := range h.Cures {
+		h.Cures[i] = hide(cure)
+	}
+	at, isWritten := g.Where(h.Argument)
+	if !isWritten {
+		at = g.At
+	}
+	return &Refusal{Harm: h, at: at, scroll: s}
+}
+
+// harmsInText returns the harms that g would do on any host.
+func harmsInText(g *scrolls.Glyph) []port.Harm {
+	if kind := port.FormOf(g); kind != nil && kind.Harms != nil {
+		return kind.Harms(g)
+	}
+	return nil
+}
+
+// RefuseText returns a diagnostic for each harm that the scroll's text shows, or nil. golem validate asks it, since every glyph is
+// new on a new host.
+func RefuseText(s *scrolls.Scroll) error {
+	var all []scrolls.PlacedProblem
+	secrets := &scrolls.Secrets{}
+	for _, g := range s.Glyphs() {
+		for _, h := range harmsInText(g) {
+			addGlyphSecrets(secrets, g)
+			all = append(all, newRefusal(s, secrets, g, h).problem())
+		}
+	}
+	if len(all) == 0 {
+		return nil
+	}
+	return s.Diagnose(all...)
+}
+
+// refuseHarms returns a Refusal for each harm of a glyph that the run would create or change, joined, or nil. It lists the harms
+// that other glyphs have left on the host in Plan.LeftHarms.
+func (pl *planner) refuseHarms() error {
+	if pl.Back != nil {
+		return nil
+	}
+	var refused []error
+	for _, leaf := range pl.plan.Leaves {
+		for _, t := range leaf.Turns {
+			for _, g := range t.Set {
+				for _, h := range harmsOf(t, g) {
+					switch r := newRefusal(pl.Scroll, pl.plan.secrets, g, h); {
+					case createsOrChanges(t, g):
+						refused = append(refused, r)
+					case h.Left != "":
+						pl.plan.LeftHarms = append(pl.plan.LeftHarms, r.Harm)
+					}
+				}
+			}
+		}
+	}
+	return errors.Join(refused...)
+}
+
+// harmsOf returns the harms of g, which is one of the glyphs that t sets.
+func harmsOf(t *port.Turn, g *scrolls.Glyph) []port.Harm {
+	all := harmsInText(g)
+	for _, h := range t.Harms {
+		if cmp.Or(h.Key, t.Set[0].Key) == g.Key {
+			all = append(all, h)
+		}
+	}
+	return all
+}
+
+// createsOrChanges reports whether t applies g for the first time, or in a new version.
+func createsOrChanges(t *port.Turn, g *scrolls.Glyph) bool {
+	return t.Step != nil && slices.ContainsFunc(t.Step.Glyphs, func(part state.StepGlyph) bool {
+		return part.Key == g.Key && (part.Op == state.Install || part.Op == state.Replace)
+	})
+}

@@ -1,0 +1,38 @@
+package port
+
+import (
+	"cmp"
+	"strings"
+
+	"golem/scrolls"
+)
+
+// A Harm is a loss, a leak or a wrong result that a glyph would certainly cause, and that only its author can avert or accept.
+// The plan refuses the glyph's leaf if the run would create or change the glyph. A repair, a removal and a rollback go on.
+type Harm struct {
+	Key      scrolls.Key // "" for the glyph that was asked, or for the first glyph of the turn
+	Argument string      // the argument to point at; "" for the block
+	What     string      // one sentence, in lower case and without a full stop
+	// Cures are lines or blocks of HCL, each of which ends the refusal. A comment in a cure tells it from the others.
+	Cures []string
+	// Where says where a cure belongs. It defaults to "in this block".
+	Where string
+	// Left is set if the host has the harm already. It replaces What in golem status, for a glyph that the run does not change.
+	Left string
+}
+
+// Advice returns the cures as a hint, each on its own lines.
+func (h Harm) Advice() string {
+	which := "this"
+	if len(h.Cures) > 1 {
+		which = "one of these"
+	}
+	cures := strings.ReplaceAll("\n"+strings.Join(h.Cures, "\n"), "\n", "\n  ")
+	return "write " + which + " " + cmp.Or(h.Where, "in this block") + ":" + cures
+}
+
+// ShortAdvice returns the first cure as a hint of one line.
+func (h Harm) ShortAdvice() string {
+	cure, _, _ := strings.Cut(h.Cures[0], " # ")
+	return "write " + strings.Join(strings.Fields(cure), " ") + " " + cmp.Or(h.Where, "in its block") + ", and apply"
+}
