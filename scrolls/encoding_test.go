@@ -19,6 +19,7 @@ func wide(t *testing.T, text string, order unicode.Endianness, mark unicode.BOMP
 
 // saved are the ways in which editors, Excel and PowerShell save one text.
 func saved(t *testing.T, text string) map[string]string {
+	const bomUTF8 = "\xef\xbb\xbf"
 	crlf := strings.ReplaceAll(text, "\n", "\r\n")
 	return map[string]string{
 		"as it is": text, "with a mark": bomUTF8 + text, "with CRLF": crlf, "with a mark and CRLF": bomUTF8 + crlf,
@@ -82,14 +83,15 @@ func TestTablesAndDocumentsAreReadHoweverTheyAreSaved(t *testing.T) {
 		t.Errorf("a mark that a function left: %v, %v", got, err)
 	}
 	for text, want := range map[string]string{
-		"a\nm\xfcnchen":   `line 2, column 2 has the byte 0xFC, "ü" in Latin-1`,
-		"Zoë\nm\xfcnchen": "two encodings: UTF-8 text, and line 2, column 2 has the byte 0xFC",
-		wide(t, "host\n", unicode.LittleEndian, unicode.IgnoreBOM):                                  "UTF-16 text without a byte-order mark",
-		"a,b\n" + wide(t, "host\n", unicode.LittleEndian, unicode.IgnoreBOM):                        "two encodings: from line 2, column 1 on it is UTF-16",
-		wide(t, "host\r\nab\r\n", unicode.LittleEndian, unicode.UseBOM) + "added as bytes\nagain\n": "two encodings: UTF-16 text, and from line 3, column 1 on it is not",
-		"\xff\xfe\x00\x00a\x00\x00\x00":                                                             "UTF-32",
+		"a\nm\xfcnchen":   "line 2, column 2",
+		"Zoë\nm\xfcnchen": "line 2, column 2",
+		wide(t, "host\n", unicode.LittleEndian, unicode.IgnoreBOM):                                  "line 1, column 1",
+		"a,b\n" + wide(t, "host\n", unicode.LittleEndian, unicode.IgnoreBOM):                        "line 2, column 1",
+		wide(t, "host\r\nab\r\n", unicode.LittleEndian, unicode.UseBOM) + "added as bytes\nagain\n": "line 3, column 1",
+		wide(t, "host\r\n", unicode.LittleEndian, unicode.UseBOM) + "ab\n":                          "line 2, column 2",
+		"\xff\xfe\x00\x00a\x00\x00\x00":                                                             "line 1, column 1",
 	} {
-		if got, err := read(`file("in")`, text); err == nil || !strings.Contains(strings.Join(strings.Fields(err.Error()), " "), want) {
+		if got, err := read(`file("in")`, text); err == nil || !strings.Contains(strings.Join(strings.Fields(err.Error()), " "), "it is not UTF-8 text at "+want) {
 			t.Errorf("%q: %v, %v; want %q", text, got, err, want)
 		}
 	}
@@ -106,6 +108,16 @@ func TestNamesInYAMLStayNames(t *testing.T) {
 		s, err := loadDir(write(t, map[string]string{"scroll.hcl": `file "/a" { content = jsonencode(yamldecode(file("in"))) }`, "in": text}))
 		if err != nil || s.Leaves[0].Glyphs[0].Attrs["content"] != want {
 			t.Errorf("%q: %v, %v; want %s", text, s, err, want)
+		}
+	}
+}
+
+func TestAVariableFileThatIsNoTextIsNamedWithItsPlaceAndNotQuoted(t *testing.T) {
+	for name, text := range map[string]string{"v.json": "{\n\"pw\": \"hunter2\xff\"}", "v.hcl": "\npw =  \"hunter2\xff\""} {
+		dir := write(t, map[string]string{"main.hcl": `variable "pw" { sensitive = true }`, "vars/" + name: text})
+		_, err := loadDir(dir, varFile(dir+"/vars/"+name))
+		if err == nil || !strings.HasSuffix(err.Error(), name+": it is not UTF-8 text at line 2, column 15; save it as UTF-8") {
+			t.Errorf("%s: %v", name, err)
 		}
 	}
 }

@@ -56,7 +56,7 @@ func (e *evaluator) functions() map[string]function.Function {
 func utf8Text(data []byte) (string, error) {
 	data, err := Decoded(data)
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("%w, or use filebase64 or a file's source argument, which take any bytes", err)
 	}
 	if !norm.NFC.IsNormal(data) {
 		return "", errors.New("it is not in Unicode's normal form C, so that HCL would change its bytes; use filebase64, or a file's source argument, which takes any bytes")

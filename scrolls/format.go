@@ -19,7 +19,11 @@ func Parse(src []byte, name string) (*hcl.File, hcl.Diagnostics) {
 
 // Format returns src in HCL's canonical layout. Syntax errors are returned as *Diagnostics.
 func Format(src []byte, name string) ([]byte, error) {
-	if err := syntax.Check(src, name); err != nil {
+	src, err := Decoded(src)
+	if err == nil {
+		err = syntax.Check(src, name)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("format %s: %w", name, err)
 	}
 	file, diags := parseFile(src, name)

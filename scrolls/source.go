@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -56,9 +55,6 @@ func readBytes(role, name string) ([]byte, error) {
 // decodeSource converts HCL source to UTF-8, and checks that it is within the parser's limits.
 func decodeSource(role, name string, src []byte) ([]byte, error) {
 	text, err := Decoded(src)
-	if _, ok := errors.AsType[*invalidUTF8Error](err); ok {
-		text, err = src, nil
-	}
 	if err == nil {
 		err = syntax.Check(text, name)
 	}
@@ -85,12 +81,6 @@ func detectOtherLanguage(src []byte, name string) string {
 // parseFile parses an HCL file, and adds hints to common syntax errors. It also rejects numbers that are too large to
 // print.
 func parseFile(src []byte, name string) (*hcl.File, hcl.Diagnostics) {
-	if at, ok := findInvalidUTF8(src, name); ok {
-		return &hcl.File{Bytes: src}, hcl.Diagnostics{{
-			Severity: hcl.DiagError, Summary: "Text is not UTF-8",
-			Detail: "A scroll is UTF-8 text. Save it so; bytes of any other kind are written as content_base64, or stand in a file of their own.", Subject: &at,
-		}}
-	}
 	if d := checkBareCR(src, name); d != nil {
 		return &hcl.File{}, hcl.Diagnostics{d} // no snippet: it would show the whole file
 	}
@@ -159,25 +149,6 @@ func explainLabels(diags hcl.Diagnostics) hcl.Diagnostics {
 		}
 	}
 	return diags
-}
-
-// findInvalidUTF8 returns the position of the first byte that is not valid UTF-8.
-func findInvalidUTF8(src []byte, name string) (at hcl.Range, found bool) {
-	if utf8.Valid(src) {
-		return hcl.Range{}, false
-	}
-	line, start := 1, 0
-	for i := 0; i < len(src); {
-		r, size := utf8.DecodeRune(src[i:])
-		if r == utf8.RuneError && size == 1 {
-			pos := hcl.Pos{Line: line, Column: i - start + 1, Byte: i}
-			return hcl.Range{Filename: name, Start: pos, End: pos}, true
-		}
-		if i += size; r == '\n' {
-			line, start = line+1, i
-		}
-	}
-	return hcl.Range{}, false
 }
 
 // unwrapPathError unwraps a *fs.PathError, for messages that already name the path.

@@ -2,7 +2,6 @@ package scrolls
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -88,9 +87,6 @@ func (r *variableReader) parseVarFile(name string, raw []byte, mayHaveSecrets bo
 // decodeVarFile converts a variable file to UTF-8 with LF line endings, and checks that it is within its parser's limits.
 func decodeVarFile(name string, raw []byte) (src []byte, isJSON bool, err error) {
 	src, err = Decoded(raw)
-	if _, ok := errors.AsType[*invalidUTF8Error](err); ok { // the parser reports the position
-		src, err = raw, nil
-	}
 	src = toUnixNewlines(src)
 	isJSON = isJSONVarFile(name, src)
 	switch {
@@ -170,9 +166,6 @@ func (r *variableReader) parseJSONVariables(name string, src []byte, mayHaveSecr
 func parseJSONObject(src []byte, name string) ([]*hcl.Attribute, hcl.Diagnostics) {
 	wrong := func(summary, detail string, at hcl.Range) ([]*hcl.Attribute, hcl.Diagnostics) {
 		return nil, hcl.Diagnostics{{Severity: hcl.DiagError, Summary: summary, Detail: detail, Subject: &at}}
-	}
-	if at, ok := findInvalidUTF8(src, name); ok {
-		return wrong("Text is not UTF-8", "Save the file as UTF-8.", at)
 	}
 	if text := bytes.TrimSpace(src); !bytes.HasPrefix(text, []byte("{")) {
 		start := bytes.Index(src, text)

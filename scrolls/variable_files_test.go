@@ -58,7 +58,6 @@ func TestAnErrorInAJSONVariableFileHasItsPlace(t *testing.T) {
 		"{\n\"vv\": 1}":                      `Error: Undeclared variable…v.json line 2…Did you mean "v"?`,
 		"{\n\"v\": 1}":                       "Error: Wrong type…v.json line 2",
 		"{\n\"v\": {\"port\": 1e999999}}":    "Error…v.json line 2…at most about 300 digits",
-		"{\n\"v\": \"\xff\"}":                "Error: Text is not UTF-8…v.json line 2",
 		"\n[1]":                              "Error: Variable file is not a JSON object…v.json line 2",
 		"{\"v\": {":                          "Error…v.json line 1",
 		"{\"v\": {\n\"prot\": \"hunter2\"}}": `Warning: Attribute is ignored…v.json line 2…Did you mean "port"?`,

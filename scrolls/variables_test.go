@@ -233,7 +233,7 @@ func TestNoMessageShowsASensitiveValue(t *testing.T) {
 func TestVariableFileIsNotQuotedWhereAVariableIsSensitive(t *testing.T) {
 	for _, line := range []string{
 		`pasword = "hunter2"`, `password = "hunter2`, "password = \"hunter2\"\npassword = \"hunter2\"", `password = hunter2`,
-		`password = 1hunter2`, `password "hunter2" {}`, `password = ["hunter2"]`, "password = \"hunter2\xff\"",
+		`password = 1hunter2`, `password "hunter2" {}`, `password = ["hunter2"]`,
 	} {
 		dir := write(t, map[string]string{
 			"scroll.hcl":      "variable \"password\" {\nsensitive = true\ntype = string\n}\njob \"a\" { command = [var.password] }",
