@@ -116,7 +116,8 @@ func (p Pending) hasAppliedTrigger(w *port.World) bool {
 		}
 		for _, layer := range record.Layers {
 			loads := func(t port.Trigger) bool { return p.isLoadedBy(t, layer.Glyph, record.Resource) }
-			if slices.ContainsFunc(port.TriggersOf(layer.Glyph), loads) {
+			isLeaving := w.Located && w.InForce(layer.Key) == nil
+			if !isLeaving && slices.ContainsFunc(port.TriggersOf(layer.Glyph), loads) {
 				return true
 			}
 		}
