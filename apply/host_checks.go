@@ -28,23 +28,23 @@ type HostChecks struct {
 
 // A HealthRecord lists the checks that passed on a host. It leaves the host, so it has only hashes of the scrolls' checks.
 type HealthRecord struct {
-	Boot    string
-	Checks  []string
-	BuiltIn *checks.Health
+	Boot    string         `json:"Boot"`
+	Checks  []string       `json:"Checks"`
+	BuiltIn *checks.Health `json:"BuiltIn"`
 }
 
 // A HealthComparison is the result of running the checks of a HealthRecord again.
 type HealthComparison struct {
-	Worse  []checks.Failure // the checks that fail repeatedly
-	Passed []string         // the names of the other checks
-	Notes  []string         // the units that were started again
+	Worse  []checks.Failure `json:"Worse"`  // the checks that fail repeatedly
+	Passed []string         `json:"Passed"` // the names of the other checks
+	Notes  []string         `json:"Notes"`  // the units that were started again
 }
 
 // ComparisonOptions says what has happened since a HealthRecord was made.
 type ComparisonOptions struct {
-	Expected    checks.Expected // the announced effects of a run on this host
-	IsAfterUndo bool            // a rollback has ended, so units that have failed are started once
-	WarmsUp     bool            // hosts were upgraded or rebooted, so a check gets more time
+	Expected    checks.Expected `json:"Expected"`    // the announced effects of a run on this host
+	IsAfterUndo bool            `json:"IsAfterUndo"` // a rollback has ended, so units that have failed are started once
+	WarmsUp     bool            `json:"WarmsUp"`     // hosts were upgraded or rebooted, so a check gets more time
 }
 
 // ReadHostChecks reads the applied checks and policies. hostPolicy comes from the host's golem.hcl.

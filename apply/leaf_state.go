@@ -27,7 +27,7 @@ type savedState struct {
 	lent lentState
 }
 
-// lentState has the running leaf's fields of the World and the Host. Those are released, and so cannot move into leafState.
+// lentState has the running leaf's fields of the World and the Host. The kinds read those fields, so leafState cannot have them.
 type lentState struct {
 	started                  *port.StartedUnits
 	timeout, upTime          time.Duration

@@ -13,7 +13,7 @@ import (
 // group membership. Undoing s allows these logins again. Uncertain cases are included.
 func closedLogins(s *state.Step) (keys []scrolls.Key) {
 	for _, part := range s.Glyphs {
-		isAccount := s.Sort == port.UserSort || part.Key.Kind() == "database_user"
+		isAccount := port.TraitsOf(part.Key.Kind()).IsAccount
 		isKeyFile := s.Sort == port.PathSort && path.Base(s.Resource) == "authorized_keys"
 		dropsKey := isKeyFile && !addsLine(part)
 		narrows := isAccount && narrowsAccount(part)
@@ -25,7 +25,7 @@ func closedLogins(s *state.Step) (keys []scrolls.Key) {
 }
 
 func addsLine(part state.StepGlyph) bool {
-	return part.Op == state.Install && part.New.Kind == "line" && !port.Absent(part.New.Attrs)
+	return part.Op == state.Install && port.KindOf(part.New.Kind).IsEdit() && !port.Absent(part.New.Attrs)
 }
 
 // narrowsAccount reports whether the new glyph of an account allows less than the old one.

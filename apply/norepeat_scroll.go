@@ -94,8 +94,8 @@ func isUndoneForOtherHost(back *state.Revision, undone []*state.Revision) bool {
 // A Retry is a run that repeats a version which --rollback-all undid for another host's sake. Only the commit is new, so
 // a rollout looks for a correction on its other hosts (ADR 0166).
 type Retry struct {
-	Revision int    // the revision of the rollback
-	Broke    string // the rollback's state.Origin.Broke
+	Revision int    `json:"Revision"` // the revision of the rollback
+	Broke    string `json:"Broke"`    // the rollback's state.Origin.Broke
 }
 
 // limitToCommit makes a Bar end as soon as the scroll comes from another commit, which may mend another host's scroll.
@@ -136,7 +136,9 @@ func leavesWithUndoneSource(p *plan.Plan, j revisions.HistoryReader, back *state
 			if keyOfStep(s) != c.Key || len(s.Inverse) == 0 {
 				continue
 			}
-			var undone struct{ Commit string }
+			var undone struct {
+				Commit string `json:"Commit"`
+			}
 			repeatsImage, imagesErr := revisions.BringsBackImage(&c.Change, s)
 			if err := cmp.Or(json.Unmarshal(s.Inverse, &undone), imagesErr); err != nil {
 				return nil, fmt.Errorf("read the rollback of %s: %w", c.Key, err)

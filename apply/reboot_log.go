@@ -126,9 +126,9 @@ func RebootNews(j *state.Journal) (*Reboot, error) {
 
 // A RebootProgress is a host's answer when golem --on polls it during a reboot.
 type RebootProgress struct {
-	Last *Reboot // nil: the host was never rebooted by golem
+	Last *Reboot `json:"Last"` // nil: the host was never rebooted by golem
 	// Booted is true if the boot id has changed since the reboot was requested.
-	Booted bool
+	Booted bool `json:"Booted"`
 }
 
 // ReadRebootProgress returns the state of the last reboot.

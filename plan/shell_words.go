@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"golem/internal/pattern"
+	"golem/reconcilers/host/shell"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/facts"
 	"golem/reconcilers/verify/checks"
@@ -148,7 +149,7 @@ func asShellLine(argv []string) string {
 		case strings.HasPrefix(start, "$"):
 			words[i] = `"` + strings.ReplaceAll(word, `"`, `\"`) + `"`
 		default:
-			words[i] = start + "'" + strings.ReplaceAll(rest, "'", `'\''`) + "'"
+			words[i] = start + shell.Quote(rest)
 		}
 	}
 	return strings.Join(words, " ")

@@ -16,7 +16,7 @@ import (
 func mayLiftMask(w *port.World, unit string) bool {
 	id, _, _ := strings.Cut(unit, " of ")
 	declaresMask := func(g *scrolls.Glyph) bool {
-		return g != nil && g.Kind == "service" && g.Attrs["masked"] != nil && strings.HasSuffix(string(g.Key), id)
+		return g != nil && g.Attrs["masked"] != nil && strings.HasSuffix(string(g.Key), id)
 	}
 	if record := w.Record(port.UnitSort, id); record != nil {
 		for _, layer := range record.Layers {

@@ -199,10 +199,10 @@ func printable(src []byte) []byte {
 // A PlacedProblem is a Problem with its position in the scroll's source.
 type PlacedProblem struct {
 	Problem
-	At   Place
-	Also *Place // the second position, if two declarations conflict
+	At   Place  `json:"At"`
+	Also *Place `json:"Also"` // the second position, if two declarations conflict
 	// NoSnippet hides the source line, which may have a secret.
-	NoSnippet bool
+	NoSnippet bool `json:"NoSnippet"`
 }
 
 // noSnippet is the Extra of a diagnostic whose source line must not be printed.

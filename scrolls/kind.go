@@ -144,7 +144,7 @@ const (
 
 // A Problem is a validation error in one attribute, or in the whole glyph if Attr is empty.
 type Problem struct {
-	Attr    string
-	Summary string // a constant title, like "Path is not absolute"
-	Detail  string // full sentences that describe the error and its fix
+	Attr    string `json:"Attr"`
+	Summary string `json:"Summary"` // a constant title, like "Path is not absolute"
+	Detail  string `json:"Detail"`  // full sentences that describe the error and its fix
 }

@@ -138,8 +138,8 @@ func (p packedGlyph) restore(g *Glyph, locate func(hash string) string) (err err
 
 // A SourceText is an HCL file from a remote host.
 type SourceText struct {
-	Name string
-	Text []byte
+	Name string `json:"Name"`
+	Text []byte `json:"Text"`
 }
 
 // Retell converts the errors that a remote host reported back into Diagnostics. Snippets come from s.Files, or from

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/flock"
+
 	"golang.org/x/sys/unix"
 )
 
@@ -36,7 +38,7 @@ func takeLock(path string, o Options) (*lock, error) {
 		return nil, fmt.Errorf("lock journal: %w", err)
 	}
 	if err = wrap(makePrivate(f), "lock journal"); err == nil {
-		err = flock(f, path, o)
+		err = awaitLock(f, path, o)
 	}
 	last := readLastRunID(f)
 	if err == nil {
@@ -62,16 +64,14 @@ func readLastRunID(f *os.File) (run int64) {
 
 const lastRunFormat = "last run %d\n"
 
-func flock(f *os.File, path string, o Options) error {
+func awaitLock(f *os.File, path string, o Options) error {
 	deadline := time.Now().Add(o.LockTimeout)
 	for {
-		err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+		err := flock.Try(f)
 		switch {
 		case err == nil:
 			return nil
-		case errors.Is(err, unix.EINTR):
-			continue
-		case !errors.Is(err, unix.EWOULDBLOCK):
+		case !errors.Is(err, flock.ErrHeld):
 			return fmt.Errorf("lock journal %s: %w", path, err)
 		}
 		left := time.Until(deadline)
@@ -106,7 +106,7 @@ func (l *lock) release() {
 	if l.lastRunID > 0 {
 		_, _ = l.f.WriteAt(fmt.Appendf(nil, lastRunFormat, l.lastRunID), 0)
 	}
-	_ = unix.Flock(int(l.f.Fd()), unix.LOCK_UN)
+	_ = flock.Unlock(l.f)
 	_ = l.f.Close()
 }
 

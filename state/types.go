@@ -239,15 +239,15 @@ func (r *Revision) ChangesScroll() bool {
 // A Kept is a backup of something that golem overwrote or deleted, like a manual edit, or of an original that
 // could not be restored.
 type Kept struct {
-	ID     int64
-	At     time.Time
-	Run    int64
-	Step   int64 // 0 for none
-	Path   string
-	Node   json.RawMessage // the reconciler's description: type, mode, owner, …
-	Blob   string          // hash of the content; "" without content, as for a link
-	Size   int64
-	Reason string
+	ID     int64           `json:"ID"`
+	At     time.Time       `json:"At"`
+	Run    int64           `json:"Run"`
+	Step   int64           `json:"Step"` // 0 for none
+	Path   string          `json:"Path"`
+	Node   json.RawMessage `json:"Node"` // the reconciler's description: type, mode, owner, …
+	Blob   string          `json:"Blob"` // hash of the content; "" without content, as for a link
+	Size   int64           `json:"Size"`
+	Reason string          `json:"Reason"`
 }
 
 // A Due is a trigger or check that must still run.

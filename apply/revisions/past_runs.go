@@ -18,16 +18,16 @@ import (
 // PastRuns lists one host's recent runs, from which ChooseRollback chooses the release to undo.
 type PastRuns struct {
 	// Newest has the run of each scroll's newest revision.
-	Newest []PastRun
+	Newest []PastRun `json:"Newest"`
 	// Undoable lists each scroll's latest runs whose changes are still applied, newest first. If the scroll's newest
 	// run failed without changing anything, it is listed too.
-	Undoable []PastRun
+	Undoable []PastRun `json:"Undoable"`
 	// Undone has the ids of the runs that somebody rolled back lately.
-	Undone []string
+	Undone []string `json:"Undone"`
 	// Attempts has the ids of the recent runs that failed, or changed a scroll's declarations.
-	Attempts []string
+	Attempts []string `json:"Attempts"`
 	// OfCommit lists the runs of Selection.Commit, including the failed and the undone ones.
-	OfCommit []PastRun
+	OfCommit []PastRun `json:"OfCommit"`
 }
 
 // NewestRevision returns the number of a scroll's newest revision, including the one that a recovery will add.
@@ -42,22 +42,23 @@ func (past *PastRuns) NewestRevision(lineage string) (number int) {
 
 // A PastRun is a run that made a revision, or will when it is recovered.
 type PastRun struct {
-	Lineage  string
-	Revision int
-	Before   int // the revision that its rollback restores, or 0
-	Changed  bool
-	Started  time.Time
-	Origin   state.Origin
+	Lineage  string       `json:"Lineage"`
+	Revision int          `json:"Revision"`
+	Before   int          `json:"Before"` // the revision that its rollback restores, or 0
+	Changed  bool         `json:"Changed"`
+	Started  time.Time    `json:"Started"`
+	Origin   state.Origin `json:"Origin"`
 	// Stays is the reason why the run cannot be rolled back automatically, or "".
-	Stays string `json:",omitempty"`
+	Stays string `json:"Stays,omitempty"`
 
-	Commit, Digest string // the scroll's git commit and content digest
-	Versions       string // the commits of checkouts and the "latest" package versions that the run chose
-	FollowsSource  bool   // the run chose a new version for an unchanged glyph
-	IsRollback     bool   // somebody ran golem rollback
-	IsFirst        bool   // no earlier run has changed the scroll
-	IsInterrupted  bool   // the run awaits recovery
-	HasWrongClock  bool   // set by the caller if Started cannot be compared with other hosts' times
+	Commit        string `json:"Commit"` // the scroll's git commit and content digest
+	Digest        string `json:"Digest"`
+	Versions      string `json:"Versions"`      // the commits of checkouts and the "latest" package versions that the run chose
+	FollowsSource bool   `json:"FollowsSource"` // the run chose a new version for an unchanged glyph
+	IsRollback    bool   `json:"IsRollback"`    // somebody ran golem rollback
+	IsFirst       bool   `json:"IsFirst"`       // no earlier run has changed the scroll
+	IsInterrupted bool   `json:"IsInterrupted"` // the run awaits recovery
+	HasWrongClock bool   `json:"HasWrongClock"` // set by the caller if Started cannot be compared with other hosts' times
 }
 
 // maxUndone and maxUndoable limit how far back PastRuns.Undone and PastRuns.Undoable go for each scroll.
@@ -348,8 +349,10 @@ func ResolvedVersion(g *scrolls.Glyph, record *state.Record) (string, error) {
 		return "", nil
 	}
 	var resolved struct {
-		Commit string                   // of a checkout
-		Left   struct{ Version string } // of a package
+		Commit string `json:"Commit"` // of a checkout
+		Left   struct {
+			Version string `json:"Version"`
+		} // of a package
 	}
 	err := json.Unmarshal(record.After, &resolved)
 	return resolved.Commit + resolved.Left.Version, err

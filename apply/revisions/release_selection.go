@@ -13,8 +13,8 @@ import (
 
 // A Selection narrows down the release that a rollback undoes (ADR 0136). The zero value selects the newest release.
 type Selection struct {
-	Commit string       // --commit, as a possibly abbreviated id
-	Choice *plan.Choice // with --target, only the releases that changed the chosen glyphs count
+	Commit string       `json:"Commit"` // --commit, as a possibly abbreviated id
+	Choice *plan.Choice `json:"Choice"` // with --target, only the releases that changed the chosen glyphs count
 }
 
 func (s Selection) hasTargets() bool { return s.Choice != nil && len(s.Choice.Targets) > 0 }

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/mattn/go-isatty"
+	"golang.org/x/term"
 
 	"golem/apply"
 	"golem/plan"
@@ -51,7 +51,7 @@ type Options struct {
 // New returns the display of one run.
 func New(o Options) *Run {
 	w := &Run{Options: o, startedLeaves: map[string]bool{}}
-	if !o.Quiet && !o.JSON && os.Getenv("TERM") != "dumb" && isatty.IsTerminal(o.Out.Fd()) {
+	if !o.Quiet && !o.JSON && os.Getenv("TERM") != "dumb" && term.IsTerminal(int(o.Out.Fd())) {
 		w.live = newLiveView(o.Out, o.Printer(), func() (int, int) { return TerminalSize(o.Out) })
 	}
 	return w

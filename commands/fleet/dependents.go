@@ -17,17 +17,17 @@ import (
 
 // A HealthRequest asks a host to record which of its checks pass, or to compare them with such a record.
 type HealthRequest struct {
-	Policy       *scrolls.Policy     `json:",omitempty"` // the policy of the host's scroll, if one was loaded
-	Before       *apply.HealthRecord `json:",omitempty"` // nil asks for a record
-	Options      apply.ComparisonOptions
-	NotifiesHook bool // a worse host runs its on_failure
+	Policy       *scrolls.Policy         `json:"Policy,omitempty"` // the policy of the host's scroll, if one was loaded
+	Before       *apply.HealthRecord     `json:"Before,omitempty"` // nil asks for a record
+	Options      apply.ComparisonOptions `json:"Options"`
+	NotifiesHook bool                    `json:"NotifiesHook"` // a worse host runs its on_failure
 }
 
 // A HealthResult answers a HealthRequest. It is empty for a file tree, and for on_worse = "ignore".
 type HealthResult struct {
-	Record     *apply.HealthRecord `json:",omitempty"`
-	Comparison apply.HealthComparison
-	NotChecked string `json:",omitempty"` // why the host did not run its checks
+	Record     *apply.HealthRecord    `json:"Record,omitempty"`
+	Comparison apply.HealthComparison `json:"Comparison"`
+	NotChecked string                 `json:"NotChecked,omitempty"` // why the host did not run its checks
 }
 
 // PausedReason is the HealthResult.NotChecked of a paused host.

@@ -26,13 +26,14 @@ const (
 
 // A DrainRequest is the input of the command drain-state.
 type DrainRequest struct {
-	Action DrainAction
-	Host   string // the host's name in the inventory
+	Action DrainAction `json:"Action"`
+	Host   string      `json:"Host"` // the host's name in the inventory
 	// Scrolls names the inventory's scrolls for the host, if known. The host is not fit without each of them. A host in
 	// service may lack those in NewScrolls, which no host of the run has yet, if it has another one.
-	Scrolls, NewScrolls []string
-	NeedsScroll         bool   // a host without any scroll is not fit
-	Destroys            string // the first scroll that the run destroys
+	Scrolls     []string `json:"Scrolls"`
+	NewScrolls  []string `json:"NewScrolls"`
+	NeedsScroll bool     `json:"NeedsScroll"` // a host without any scroll is not fit
+	Destroys    string   `json:"Destroys"`    // the first scroll that the run destroys
 }
 
 // drainGroups returns the inventory's groups that have a "before" hook and a host in the run.

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"golem/internal/phrases"
+	"golem/reconcilers/host/shell"
 )
 
 var (
@@ -138,9 +139,9 @@ func (r *remoteCommand) login(ctx context.Context) (*conn, error) {
 // line returns the command as a line for sh.
 func (o ExecOptions) line() string {
 	if len(o.Args) == 1 {
-		return "exec sh -c " + ShellQuote(o.Args[0])
+		return "exec sh -c " + shell.Quote(o.Args[0])
 	}
-	return "exec " + strings.Join(convertEach(o.Args, ShellQuote), " ")
+	return "exec " + strings.Join(convertEach(o.Args, shell.Quote), " ")
 }
 
 // escapeForPrintf escapes, for printf's %b, the characters that sh, fish or csh would not take literally in single quotes.

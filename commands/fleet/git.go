@@ -24,15 +24,15 @@ type Clone struct {
 	state.Checkout
 	status.Ancestry
 	// IsOlder is set by CompareWithHost if the clone's commit is an ancestor of the host's commit (status.Match).
-	IsOlder bool `json:",omitempty"`
-	Shallow bool `json:",omitempty"`
+	IsOlder bool `json:"IsOlder,omitempty"`
+	Shallow bool `json:"Shallow,omitempty"`
 	// Compare stores the host's applied commit in Has if the clone's history contains it, and in Lacks if not.
-	Has   string `json:",omitempty"`
-	Lacks string `json:",omitempty"`
+	Has   string `json:"Has,omitempty"`
+	Lacks string `json:"Lacks,omitempty"`
 	// Unknown is the reason why git could not determine or compare the commit.
-	Unknown string `json:",omitempty"`
+	Unknown string `json:"Unknown,omitempty"`
 	// DirtyFiles lists the scroll's files that differ from the commit. MarkDirty sets it.
-	DirtyFiles []string `json:",omitempty"`
+	DirtyFiles []string `json:"DirtyFiles,omitempty"`
 
 	topLevel string
 	changes  []string // all paths that git status lists, relative to topLevel; an untracked directory ends in a slash

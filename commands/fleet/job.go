@@ -40,10 +40,10 @@ type Job struct {
 
 // A plannedRun is the state that a remote apply carries over from its planning phase to its applying phase.
 type plannedRun struct {
-	Prints        []plan.Fingerprint
-	Recovered     *apply.Recovered
-	FailedSources []port.FailedSource `json:",omitempty"`
-	Paused        *plan.Pause
+	Prints        []plan.Fingerprint  `json:"Prints"`
+	Recovered     *apply.Recovered    `json:"Recovered"`
+	FailedSources []port.FailedSource `json:"FailedSources,omitempty"`
+	Paused        *plan.Pause         `json:"Paused"`
 }
 
 // FailedSources returns the apt sources that failed during the planning run of an upgrade.

@@ -18,6 +18,7 @@ import (
 
 	"golem/internal/phrases"
 	"golem/reconcilers/host"
+	"golem/reconcilers/host/shell"
 )
 
 const (
@@ -54,17 +55,14 @@ func scriptCommand(text string, sudo bool, arguments ...string) string {
 			lines = append(lines, line)
 		}
 	}
-	script, args := ShellQuote(strings.Join(lines, " ")), strings.Join(convertEach(arguments, ShellQuote), " ")
+	script, args := shell.Quote(strings.Join(lines, " ")), strings.Join(convertEach(arguments, shell.Quote), " ")
 	if !sudo {
 		return "exec sh -c " + script + " golem " + args
 	}
 	asRoot := `[ "$(id -u)" = 0 ] && exec sh -c "$0" golem "$@"; command -v sudo >/dev/null || { echo "` + noSudoMessage + `" >&2; exit 1; }; ` +
 		`exec sudo -H -S -p "` + sudoPrompt + `" sh -c "$0" golem "$@"`
-	return "exec sh -c " + ShellQuote(asRoot) + " " + script + " " + args
+	return "exec sh -c " + shell.Quote(asRoot) + " " + script + " " + args
 }
-
-// ShellQuote quotes a word for a POSIX shell.
-func ShellQuote(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
 
 // An unreachableError reports that ssh could not connect or log in to a host.
 type unreachableError struct{ error }

@@ -18,12 +18,12 @@ import (
 
 // A Migration is a command with `retry = false` and no `undo` that a plan runs.
 type Migration struct {
-	Key  scrolls.Key
-	Leaf string
+	Key  scrolls.Key `json:"Key"`
+	Leaf string      `json:"Leaf"`
 	// Run is a hash of the command line, with its input, environment, user and directory.
-	Run string
+	Run string `json:"Run"`
 	// Record is the Name of the command's plan.Fingerprint.
-	Record string
+	Record string `json:"Record"`
 }
 
 // migrationsIn lists the migrations that a plan runs, as a change or by a trigger.
@@ -51,8 +51,8 @@ func migrationsIn(p *plan.Plan) (all []Migration) {
 // A HostMigration is a migration in a host's plan. Its Result is set after the run.
 type HostMigration struct {
 	Migration
-	Scroll string
-	Result rollout.MigrationResult
+	Scroll string                  `json:"Scroll"`
+	Result rollout.MigrationResult `json:"Result"`
 }
 
 // RecordMigrations records the migrations that a plan runs.

@@ -11,8 +11,9 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
+
+	"golem/internal/flock"
 )
 
 // Name prefixes of the temporary files and directories beside the uploaded binary. A remote golem locks them while they
@@ -66,11 +67,9 @@ func openStore(dir string) *uploadDir {
 	return &uploadDir{dir: dir, receivedFiles: map[string]bool{}}
 }
 
-func tryLock(f *os.File) error { return syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) }
-
 func removeIfUnlocked(path string) {
 	if f, err := os.Open(path); err == nil {
-		if tryLock(f) == nil {
+		if flock.Try(f) == nil {
 			os.RemoveAll(path)
 		}
 		f.Close()
@@ -89,7 +88,7 @@ func (s *uploadDir) makeFilesDir() error {
 		return err
 	}
 	name := filepath.Join(s.dir, filesPrefix+strings.TrimPrefix(filepath.Base(fresh), tempPrefix))
-	if err = tryLock(s.filesLock); err == nil {
+	if err = flock.Try(s.filesLock); err == nil {
 		err = os.Rename(fresh, name)
 	}
 	if err == nil {
@@ -170,7 +169,7 @@ func (s *uploadDir) reserveOutcome(ticket string) (keep func(*Outcome)) {
 		return func(*Outcome) {}
 	}
 	s.outcomePaths = append(s.outcomePaths, f.Name())
-	_ = syscall.Flock(int(f.Fd()), syscall.LOCK_EX)
+	_ = flock.Lock(f)
 	return func(o *Outcome) {
 		_ = json.NewEncoder(f).Encode(o)
 		f.Close()
@@ -185,7 +184,7 @@ func (s *uploadDir) awaitOutcome(ctx context.Context, ticket string, gone <-chan
 		return nil
 	}
 	defer f.Close()
-	for errors.Is(tryLock(f), syscall.EWOULDBLOCK) {
+	for errors.Is(flock.Try(f), flock.ErrHeld) {
 		select {
 		case <-time.After(activityInterval):
 		case <-ctx.Done():

@@ -16,7 +16,11 @@ import (
 // A rollback undoes one run, or the runs of one commit of the scroll. Another run may have brought the same code to other hosts.
 
 // A checkout is the commit that a scroll's git glyph has checked out.
-type checkout struct{ Scroll, Path, Commit string }
+type checkout struct {
+	Scroll string `json:"Scroll"`
+	Path   string `json:"Path"`
+	Commit string `json:"Commit"`
+}
 
 // readCheckouts returns the checkouts of all scrolls in a journal.
 func readCheckouts(journal *state.Reader) (all []checkout, _ error) {
@@ -29,7 +33,9 @@ func readCheckouts(journal *state.Reader) (all []checkout, _ error) {
 		if a.Key.Kind() != "git" || record == nil || len(record.After) == 0 {
 			continue
 		}
-		var after struct{ Commit string }
+		var after struct {
+			Commit string `json:"Commit"`
+		}
 		if err := json.Unmarshal(record.After, &after); err != nil {
 			return nil, fmt.Errorf("read the commit of %s: %w", a.Key, err)
 		}

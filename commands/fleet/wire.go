@@ -94,177 +94,182 @@ func readFrame(r *bufio.Reader) (frame, error) {
 // A request is one query or one command for the remote golem.
 type request struct {
 	// Args is the command line. Its flags name the host's root and journal.
-	Args []scrolls.ExactText `json:",omitempty"`
+	Args []scrolls.ExactText `json:"Args,omitempty"`
 
-	Facts             bool                `json:",omitempty"`
-	Disk              *scrolls.DiskQuery  `json:",omitempty"`
-	Data              *dataQuery          `json:",omitempty"`
-	QueryMissingFiles []string            `json:",omitempty"` // asks which of these files, by hash, must be uploaded
-	QueryRuns         *string             `json:",omitempty"` // asks for the past runs of the named scroll; "" means all
-	Selection         revisions.Selection `json:",omitzero"`  // narrows QueryRuns
-	QueryCommit       *string             `json:",omitempty"` // asks for the last applied commit of the named scroll
-	QueryCheckouts    bool                `json:",omitempty"` // asks for the checkouts of all scrolls
-	QueryClones       bool                `json:",omitempty"` // asks for the AppliedClones
-	QueryReboot       bool                `json:",omitempty"` // asks for the progress of the last reboot
-	QueryOutcome      string              `json:",omitempty"` // asks for the outcome of an earlier job, by its OutcomeID
-	Order             *JobOptions         `json:",omitempty"`
+	Facts             bool                `json:"Facts,omitempty"`
+	Disk              *scrolls.DiskQuery  `json:"Disk,omitempty"`
+	Data              *dataQuery          `json:"Data,omitempty"`
+	QueryMissingFiles []string            `json:"QueryMissingFiles,omitempty"` // asks which of these files, by hash, must be uploaded
+	QueryRuns         *string             `json:"QueryRuns,omitempty"`         // asks for the past runs of the named scroll; "" means all
+	Selection         revisions.Selection `json:"Selection,omitzero"`          // narrows QueryRuns
+	QueryCommit       *string             `json:"QueryCommit,omitempty"`       // asks for the last applied commit of the named scroll
+	QueryCheckouts    bool                `json:"QueryCheckouts,omitempty"`    // asks for the checkouts of all scrolls
+	QueryClones       bool                `json:"QueryClones,omitempty"`       // asks for the AppliedClones
+	QueryReboot       bool                `json:"QueryReboot,omitempty"`       // asks for the progress of the last reboot
+	QueryOutcome      string              `json:"QueryOutcome,omitempty"`      // asks for the outcome of an earlier job, by its OutcomeID
+	Order             *JobOptions         `json:"Order,omitempty"`
 	// RecordRollback asks the host to store or remove this note.
-	RecordRollback *notes.MissedRollback `json:",omitempty"`
+	RecordRollback *notes.MissedRollback `json:"RecordRollback,omitempty"`
 	// Scroll is the encoded scroll for this and all later commands on the connection.
-	Scroll json.RawMessage `json:",omitempty"`
+	Scroll json.RawMessage `json:"Scroll,omitempty"`
 }
 
 // A dataQuery asks the host to evaluate a data block.
 type dataQuery struct {
-	Stored json.RawMessage
-	Label  string
+	Stored json.RawMessage `json:"Stored"`
+	Label  string          `json:"Label"`
 }
 
 // A response answers a request. Only the requested fields are set.
 type response struct {
-	Failed *Outcome `json:",omitempty"` // set if the request itself failed
-	Error  string   `json:",omitempty"` // why a file or data could not be read
+	Failed *Outcome `json:"Failed,omitempty"` // set if the request itself failed
+	Error  string   `json:"Error,omitempty"`  // why a file or data could not be read
 
-	Facts   map[string]any        `json:",omitempty"`
-	Policy  scrolls.ExactText     `json:",omitempty"` // the path of golem.hcl, whose content is in Disk
-	Disk    scrolls.DiskAnswer    `json:",omitzero"`
-	Values  map[string]string     `json:",omitempty"`
-	Lacks   []string              `json:",omitempty"`
-	Commit  string                `json:",omitempty"`
-	Matched string                `json:",omitempty"` // the commit of the host's status.Match, sent with Commit
-	Clones  AppliedClones         `json:",omitempty"`
-	Runs    *revisions.PastRuns   `json:",omitempty"`
-	Now     time.Time             `json:",omitzero"` // the host's clock, sent with Runs
-	Reboot  *apply.RebootProgress `json:",omitempty"`
-	Outcome *Outcome              `json:",omitempty"`
+	Facts   map[string]any        `json:"Facts,omitempty"`
+	Policy  scrolls.ExactText     `json:"Policy,omitempty"` // the path of golem.hcl, whose content is in Disk
+	Disk    scrolls.DiskAnswer    `json:"Disk,omitzero"`
+	Values  map[string]string     `json:"Values,omitempty"`
+	Lacks   []string              `json:"Lacks,omitempty"`
+	Commit  string                `json:"Commit,omitempty"`
+	Matched string                `json:"Matched,omitempty"` // the commit of the host's status.Match, sent with Commit
+	Clones  AppliedClones         `json:"Clones,omitempty"`
+	Runs    *revisions.PastRuns   `json:"Runs,omitempty"`
+	Now     time.Time             `json:"Now,omitzero"` // the host's clock, sent with Runs
+	Reboot  *apply.RebootProgress `json:"Reboot,omitempty"`
+	Outcome *Outcome              `json:"Outcome,omitempty"`
 
-	IsLocked bool `json:",omitempty"` // another golem holds the journal; sent with a Reboot that is over
+	IsLocked bool `json:"IsLocked,omitempty"` // another golem holds the journal; sent with a Reboot that is over
 
-	MissedRollbacks []notes.MissedRollback `json:",omitempty"` // sent with Runs
-	Checkouts       []checkout             `json:",omitempty"` // sent with Runs, too
+	MissedRollbacks []notes.MissedRollback `json:"MissedRollbacks,omitempty"` // sent with Runs
+	Checkouts       []checkout             `json:"Checkouts,omitempty"`       // sent with Runs, too
 }
 
 // JobOptions holds the options with which the remote golem runs a command.
 type JobOptions struct {
-	Origin           state.Origin
-	Clone            Clone `json:",omitzero"`
-	IsScrollAssigned bool  `json:",omitempty"` // the inventory names the scroll for this host
+	Origin           state.Origin `json:"Origin"`
+	Clone            Clone        `json:"Clone,omitzero"`
+	IsScrollAssigned bool         `json:"IsScrollAssigned,omitempty"` // the inventory names the scroll for this host
 	// Siblings names the host's other scrolls in this run. MayWait is true if one of them is about to change the host first.
-	Siblings []string `json:",omitempty"`
-	MayWait  bool     `json:",omitempty"`
+	Siblings []string `json:"Siblings,omitempty"`
+	MayWait  bool     `json:"MayWait,omitempty"`
 	// HasLaterScroll is true if one of the siblings runs after this scroll. FollowsReboot is true if the plan of an earlier one
 	// announces a reboot.
-	HasLaterScroll bool `json:",omitempty"`
-	FollowsReboot  bool `json:",omitempty"`
+	HasLaterScroll bool `json:"HasLaterScroll,omitempty"`
+	FollowsReboot  bool `json:"FollowsReboot,omitempty"`
 	// Blocked lists the leaves that --no-repeat excludes on other hosts, to be skipped here too. IsPlainRollback is true
 	// for a rollback in which the user gave no --to. ChosenAt is then the host's newest revision when golem chose the release.
-	Blocked         apply.Blocks `json:",omitempty"`
-	IsPlainRollback bool         `json:",omitempty"`
-	ChosenAt        int          `json:",omitempty"`
+	Blocked         apply.Blocks `json:"Blocked,omitempty"`
+	IsPlainRollback bool         `json:"IsPlainRollback,omitempty"`
+	ChosenAt        int          `json:"ChosenAt,omitempty"`
 	// LoadError is why the scroll did not load. The run fails with it, so that golem status shows the failure.
-	LoadError string `json:",omitempty"`
+	LoadError string `json:"LoadError,omitempty"`
 	// StopAfterPlan ends the job after planning. To apply that plan, send a second job with ApprovedPlan set to the first
 	// job's Outcome.Shown. The second job plans again, and fails if the plans differ.
-	StopAfterPlan bool            `json:",omitempty"`
-	ApprovedPlan  json.RawMessage `json:",omitempty"`
+	StopAfterPlan bool            `json:"StopAfterPlan,omitempty"`
+	ApprovedPlan  json.RawMessage `json:"ApprovedPlan,omitempty"`
 	// OutcomeID, if set, is an ID under which the host stores the outcome, so that it survives a lost connection.
-	OutcomeID string `json:",omitempty"`
+	OutcomeID string `json:"OutcomeID,omitempty"`
 	// SavePlan asks the host to send its plan file, for --out. SavedPlanName, if set, runs the command on the uploaded
 	// plan file, and is that file's name in error messages. Sources is the digest of the scroll's local files, or "" if
 	// they are missing.
-	SavePlan      bool   `json:",omitempty"`
-	SavedPlanName string `json:",omitempty"`
-	Sources       string `json:",omitempty"`
+	SavePlan      bool   `json:"SavePlan,omitempty"`
+	SavedPlanName string `json:"SavedPlanName,omitempty"`
+	Sources       string `json:"Sources,omitempty"`
 	// Pins has the commits that git checkouts must get. SharedMigrations is that of host.RunState.
-	Pins             host.Pins `json:",omitempty"`
-	SharedMigrations []string  `json:",omitempty"`
+	Pins             host.Pins `json:"Pins,omitempty"`
+	SharedMigrations []string  `json:"SharedMigrations,omitempty"`
 	// ForwardStdin forwards the local standard input to the command.
-	ForwardStdin bool `json:",omitempty"`
+	ForwardStdin bool `json:"ForwardStdin,omitempty"`
 	// Health is the request for the command compare-checks.
-	Health *HealthRequest `json:",omitempty"`
+	Health *HealthRequest `json:"Health,omitempty"`
 	// Drain is the request for the command drain-state.
-	Drain *DrainRequest `json:",omitempty"`
+	Drain *DrainRequest `json:"Drain,omitempty"`
 
-	CanAsk       bool // a user is present to approve the plan
-	IsAttended   bool // a user sees any failure, so the on_failure hook need not run
-	Color        bool
-	Columns      int
-	SendEventLog bool // send a log line (frameLog) for each logged apply.Event
-	SendProgress bool // send progress updates (apply.Activity)
-	OmitPlan     bool // a run prints only its report
-	StreamStdout bool // stream standard output instead of collecting it
+	CanAsk       bool `json:"CanAsk"`     // a user is present to approve the plan
+	IsAttended   bool `json:"IsAttended"` // a user sees any failure, so the on_failure hook need not run
+	Color        bool `json:"Color"`
+	Columns      int  `json:"Columns"`
+	SendEventLog bool `json:"SendEventLog"` // send a log line (frameLog) for each logged apply.Event
+	SendProgress bool `json:"SendProgress"` // send progress updates (apply.Activity)
+	OmitPlan     bool `json:"OmitPlan"`     // a run prints only its report
+	StreamStdout bool `json:"StreamStdout"` // stream standard output instead of collecting it
 	// Terminal, if set, runs the command on a pseudo-terminal of this size, with TERM=Term. It implies StreamStdout.
-	Terminal *TerminalSize `json:",omitempty"`
-	Term     string        `json:",omitempty"`
+	Terminal *TerminalSize `json:"Terminal,omitempty"`
+	Term     string        `json:"Term,omitempty"`
 }
 
 // A TerminalSize is the size of a terminal.
-type TerminalSize struct{ Columns, Rows int }
+type TerminalSize struct {
+	Columns int `json:"Columns"`
+	Rows    int `json:"Rows"`
+}
 
 // An Outcome is the result of a command on a host.
 type Outcome struct {
-	Code           int
-	Faults         []RemoteError `json:",omitempty"`
-	Stdout, Stderr []byte        `json:",omitempty"`
+	Code   int           `json:"Code"`
+	Faults []RemoteError `json:"Faults,omitempty"`
+	Stdout []byte        `json:"Stdout,omitempty"`
+	Stderr []byte        `json:"Stderr,omitempty"`
 	// AwaitsApproval is true if the run has changes and stopped for approval. To apply them, pass Shown as ApprovedPlan.
-	AwaitsApproval bool            `json:",omitempty"`
-	Shown          json.RawMessage `json:",omitempty"`
+	AwaitsApproval bool            `json:"AwaitsApproval,omitempty"`
+	Shown          json.RawMessage `json:"Shown,omitempty"`
 	// IsAsApproved is true if the plan of a job with both StopAfterPlan and ApprovedPlan equals the approved one.
-	IsAsApproved bool `json:",omitempty"`
+	IsAsApproved bool `json:"IsAsApproved,omitempty"`
 	// WaitsBecause says why a scroll with MayWait cannot be planned yet. IsNew is true if the host does not have the scroll.
-	WaitsBecause string `json:",omitempty"`
-	IsNew        bool   `json:",omitempty"`
+	WaitsBecause string `json:"WaitsBecause,omitempty"`
+	IsNew        bool   `json:"IsNew,omitempty"`
 	// Run summarizes the report, or the plan that awaits approval. It is nil if there is neither.
-	Run                *apply.HostRun `json:",omitempty"`
-	Ran                bool           `json:",omitempty"` // the run started to apply its plan
-	NotInEffect        bool           `json:",omitempty"` // the report lists a change that is not in effect
-	Undone             bool           `json:",omitempty"` // a copy of Run.Undone, which Run's JSON omits
-	AwaitsConfirmation bool           `json:",omitempty"` // the run is rolled back unless it is confirmed
-	Reboots            *plan.Reboots  `json:",omitempty"` // set if the plan includes a reboot, or the finished run needs one
+	Run                *apply.HostRun `json:"Run,omitempty"`
+	Ran                bool           `json:"Ran,omitempty"`                // the run started to apply its plan
+	NotInEffect        bool           `json:"NotInEffect,omitempty"`        // the report lists a change that is not in effect
+	Undone             bool           `json:"Undone,omitempty"`             // a copy of Run.Undone, which Run's JSON omits
+	AwaitsConfirmation bool           `json:"AwaitsConfirmation,omitempty"` // the run is rolled back unless it is confirmed
+	Reboots            *plan.Reboots  `json:"Reboots,omitempty"`            // set if the plan includes a reboot, or the finished run needs one
 	// Packages lists the packages that a planned upgrade changes. RebootLikely is true if any may need a reboot.
-	Packages     []string `json:",omitempty"`
-	RebootLikely bool     `json:",omitempty"`
+	Packages     []string `json:"Packages,omitempty"`
+	RebootLikely bool     `json:"RebootLikely,omitempty"`
 	// LacksSources is true if an upgrade succeeded without some apt sources or packages. The rollout continues, but ends
 	// with exitPartial.
-	LacksSources bool `json:",omitempty"`
+	LacksSources bool `json:"LacksSources,omitempty"`
 	// Deletions has a sentence for each checkpoint that the run has deleted.
-	Deletions []string `json:",omitempty"`
+	Deletions []string `json:"Deletions,omitempty"`
 	// Scroll is the scroll's name. Blocks lists its leaves that --no-repeat skips on this host. OnlyBlocked is true if
 	// those skipped leaves are the only failure.
-	Scroll      string       `json:",omitempty"`
-	Blocks      apply.Blocks `json:",omitempty"`
-	Retry       *apply.Retry `json:",omitempty"`
-	OnlyBlocked bool         `json:",omitempty"`
+	Scroll      string       `json:"Scroll,omitempty"`
+	Blocks      apply.Blocks `json:"Blocks,omitempty"`
+	Retry       *apply.Retry `json:"Retry,omitempty"`
+	OnlyBlocked bool         `json:"OnlyBlocked,omitempty"`
 	// OnlyWorse is true if the run made all its changes, and broke a check. Expected has the effects that its plan announced.
-	OnlyWorse bool            `json:",omitempty"`
-	Expected  checks.Expected `json:",omitzero"`
+	OnlyWorse bool            `json:"OnlyWorse,omitempty"`
+	Expected  checks.Expected `json:"Expected,omitzero"`
 	// HasChanges is true if golem plan shows changes. Health is the answer of compare-checks.
-	HasChanges bool         `json:",omitempty"`
-	Health     HealthResult `json:",omitzero"`
+	HasChanges bool         `json:"HasChanges,omitempty"`
+	Health     HealthResult `json:"Health,omitzero"`
 	// Commits has the commit of each git branch that the command has used. Migrations lists those of its plan.
-	Commits    host.Pins       `json:",omitempty"`
-	Migrations []HostMigration `json:",omitempty"`
+	Commits    host.Pins       `json:"Commits,omitempty"`
+	Migrations []HostMigration `json:"Migrations,omitempty"`
 	// RestoredDatabase is true if the command has restored a database from the backup.
-	RestoredDatabase bool `json:",omitempty"`
+	RestoredDatabase bool `json:"RestoredDatabase,omitempty"`
 	// Condition is the answer of drain-state. IsDestroy is true if the run destroys a scroll, also by a saved plan or a rollback.
-	Condition rollout.Condition `json:",omitzero"`
-	IsDestroy bool              `json:",omitempty"`
+	Condition rollout.Condition `json:"Condition,omitzero"`
+	IsDestroy bool              `json:"IsDestroy,omitempty"`
 	// Origins maps scroll names to where they were applied from. Only golem status sets it.
-	Origins map[string]status.Origin `json:",omitempty"`
+	Origins map[string]status.Origin `json:"Origins,omitempty"`
 
-	Paused         *plan.Pause `json:",omitempty"` // the pause that blocked the run, or that its plan shows
-	Hostname       string      `json:",omitempty"` // the host's own name, as printed in the plan's heading
-	IsUnprivileged bool        `json:",omitempty"` // golem did not run as root
-	Outdated       string      `json:",omitempty"` // why the run must be followed by another, like a replaced key for secrets
+	Paused         *plan.Pause `json:"Paused,omitempty"`         // the pause that blocked the run, or that its plan shows
+	Hostname       string      `json:"Hostname,omitempty"`       // the host's own name, as printed in the plan's heading
+	IsUnprivileged bool        `json:"IsUnprivileged,omitempty"` // golem did not run as root
+	Outdated       string      `json:"Outdated,omitempty"`       // why the run must be followed by another, like a replaced key for secrets
 }
 
 // A RemoteError is one error of a command, redacted by the host.
 type RemoteError struct {
-	Text, Hint   string
-	IsUsageError bool `json:",omitempty"` // the command line is invalid, regardless of the host
+	Text         string `json:"Text"`
+	Hint         string `json:"Hint"`
+	IsUsageError bool   `json:"IsUsageError,omitempty"` // the command line is invalid, regardless of the host
 	// Diagnostics holds diagnostics without source snippets, because the host does not have the scroll's text.
-	Diagnostics []scrolls.Told       `json:",omitempty"`
-	Sources     []scrolls.SourceText `json:",omitempty"` // source text for diagnostics in the host's own files
+	Diagnostics []scrolls.Told       `json:"Diagnostics,omitempty"`
+	Sources     []scrolls.SourceText `json:"Sources,omitempty"` // source text for diagnostics in the host's own files
 }
 
 // The exit codes of a command, as docs/commands.md lists them.

@@ -10,14 +10,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mattn/go-isatty"
-
 	"golem/apply"
 	"golem/commands/checkcmd"
 	"golem/commands/command"
 	"golem/commands/display"
 	"golem/commands/fleet"
 	"golem/commands/status"
+	"golem/commands/ui"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -34,7 +33,7 @@ func (e notifiedError) Unwrap() error { return e.error }
 // notifyFailureHook reports a failed run to the on_failure hook of the host's golem.hcl. After a successful run it
 // reports the scroll's failed systemd units instead. It acts only for unattended runs without a terminal.
 func (r *runner) notifyFailureHook(ctx context.Context, runErr error) {
-	hasTerminal := isatty.IsTerminal(r.env.UI.Stdout.Fd()) || isatty.IsTerminal(r.env.UI.Stdin.Fd())
+	hasTerminal := ui.IsTerminal(r.env.UI.Stdout) || ui.IsTerminal(r.env.UI.Stdin)
 	if !r.env.Host.Booted || !r.opts.isUnattended() || hasTerminal {
 		return
 	}

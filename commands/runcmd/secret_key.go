@@ -7,13 +7,13 @@ import (
 	"strings"
 
 	"golem/commands/command"
-	"golem/commands/fleet"
 	"golem/commands/load"
 	"golem/commands/secrets"
 	"golem/internal/pattern"
 	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/data/pending"
+	"golem/reconcilers/host/shell"
 	"golem/state"
 )
 
@@ -157,5 +157,5 @@ func shellWord(word string) string {
 	if plainWordPattern().MatchString(word) {
 		return word
 	}
-	return fleet.ShellQuote(word)
+	return shell.Quote(word)
 }

@@ -8,18 +8,17 @@ import (
 	"os/user"
 	"strings"
 
-	"github.com/mattn/go-isatty"
 	"github.com/urfave/cli/v3"
 
 	"golem/apply"
 	"golem/commands/command"
-	"golem/commands/fleet"
 	"golem/commands/remote"
 	"golem/commands/scrollcmd"
 	"golem/commands/ui"
 	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/host"
+	"golem/reconcilers/host/shell"
 	"golem/reconcilers/undo/capture"
 )
 
@@ -111,10 +110,10 @@ func (opts *tryOptions) writeScroll(env *command.Env, text string) error {
 
 func (opts *tryOptions) checkCanTry(env *command.Env, argv []string) error {
 	// Only the first command of a pipeline runs on the host's copy: `golem try -- curl … | sh` would install for real.
-	if !opts.autoApprove && !isatty.IsTerminal(env.UI.Stdout.Fd()) {
+	if !opts.autoApprove && !ui.IsTerminal(env.UI.Stdout) {
 		return phrases.WithHint(
 			"try: its output goes to another program or a file, and only the command itself runs on a copy of this host",
-			"put the whole line inside: golem try -- sh -c "+fleet.ShellQuote(host.CommandText(argv)+" | …")+"; or add --auto-approve",
+			"put the whole line inside: golem try -- sh -c "+shell.Quote(host.CommandText(argv)+" | …")+"; or add --auto-approve",
 		)
 	}
 	if !env.Host.Booted {
@@ -146,11 +145,11 @@ func (opts *tryOptions) attachTerminal(env *command.Env) (done func()) {
 	session := capture.Session{Output: env.UI.Stderr, Asks: !opts.autoApprove}
 	if env.Job != nil && env.Job.Input != nil {
 		session.Input = env.Job.Input
-	} else if !isatty.IsTerminal(env.UI.Stdin.Fd()) {
+	} else if !ui.IsTerminal(env.UI.Stdin) {
 		session.Input = env.UI.Stdin
 	}
 	done = func() {}
-	if isatty.IsTerminal(env.UI.Stderr.Fd()) || isatty.IsTerminal(env.UI.Stdout.Fd()) {
+	if ui.IsTerminal(env.UI.Stderr) || ui.IsTerminal(env.UI.Stdout) {
 		if tty, err := os.OpenFile("/dev/tty", os.O_RDWR, 0); err == nil { // cron jobs have no terminal
 			ui.AllowJobControl()
 			env.Host.Terminal, env.UI.Stdin, done = tty, tty, func() { tty.Close() }

@@ -17,6 +17,7 @@ import (
 	"golem/commands/load"
 	"golem/internal/phrases"
 	"golem/reconcilers/host"
+	"golem/reconcilers/host/shell"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -75,7 +76,7 @@ func resolveProgram(argv []string) ([]string, error) {
 			"put env before it: golem try -- env "+host.CommandText(argv))
 	case (statErr != nil && strings.ContainsAny(program, " \t\n|;&<>=")) || program == "":
 		return nil, phrases.WithHint(fmt.Sprintf("try: %q is a line for a shell, not a program", program),
-			"golem try -- sh -c '"+strings.ReplaceAll(strings.Join(argv, " "), "'", `'\''`)+"'")
+			"golem try -- sh -c "+shell.Quote(strings.Join(argv, " ")))
 	case !strings.Contains(program, "/") && port.ProgramName().MatchString(program):
 		if _, err := exec.LookPath(program); err != nil && statErr == nil {
 			return nil, phrases.WithHint(fmt.Sprintf("try: no program is called %s", program), "for the file in this directory, write ./"+program)

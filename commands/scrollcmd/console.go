@@ -7,12 +7,11 @@ import (
 	"io"
 	"strings"
 
-	"github.com/mattn/go-isatty"
-
 	"golem/commands/command"
 	"golem/commands/fleet"
 	"golem/commands/load"
 	"golem/commands/remote"
+	"golem/commands/ui"
 	"golem/scrolls"
 )
 
@@ -67,7 +66,7 @@ func openConsole(ctx context.Context, env *command.Env, path string, o scrolls.O
 // evalLoop reads expressions and prints their values. An expression continues until its brackets are closed. An error
 // does not stop the loop, but makes golem exit 1 unless the session is interactive.
 func evalLoop(ctx context.Context, env *command.Env, console *scrolls.Console) error {
-	interactive := isatty.IsTerminal(env.UI.Stdin.Fd()) && isatty.IsTerminal(env.UI.Stdout.Fd())
+	interactive := ui.IsTerminal(env.UI.Stdin) && ui.IsTerminal(env.UI.Stdout)
 	next := env.UI.LineReader(interactive)
 	out := env.UI.Printer()
 	failed := false

@@ -14,13 +14,13 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/mattn/go-isatty"
 	"github.com/urfave/cli/v3"
 
 	"golem/commands/command"
 	"golem/commands/fleet"
 	"golem/commands/load"
 	"golem/commands/remote"
+	"golem/commands/ui"
 	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/host"
@@ -179,7 +179,7 @@ func (opts *outputOptions) writeValue(env *command.Env, w io.Writer, o scrolls.O
 			text = value
 		}
 	}
-	if !opts.raw || isatty.IsTerminal(env.UI.Stdout.Fd()) {
+	if !opts.raw || ui.IsTerminal(env.UI.Stdout) {
 		text = printableLines(text) + "\n"
 	}
 	_, err := io.WriteString(w, text)

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"golem/commands/command"
-	"golem/commands/fleet"
 	"golem/plan"
 	"golem/reconcilers/host"
+	"golem/reconcilers/host/shell"
 	"golem/reconcilers/kit/modulesteps"
 	"golem/state"
 )
@@ -73,7 +73,7 @@ func sharedSecrets(env *command.Env, r *state.Reader) (Shared, error) {
 	}
 	golem := "golem"
 	if env.Global.State != "" {
-		golem += " --state " + fleet.ShellQuote(env.JournalPath)
+		golem += " --state " + shell.Quote(env.JournalPath)
 	}
 	return Shared{{
 		"the generated secrets " + strings.Join(sortedIDs(all), ", ") + " (they change with the next apply)",

@@ -12,10 +12,10 @@ import (
 
 // An Origin says where an applied scroll came from. With --on, a host sends it along with its status JSON.
 type Origin struct {
-	Source   string // the scroll's path
-	Checkout state.Checkout
-	Releases Releases
-	Ancestry // the history of Scroll.MatchesCommit
+	Source   string         `json:"Source"` // the scroll's path
+	Checkout state.Checkout `json:"Checkout"`
+	Releases Releases       `json:"Releases"`
+	Ancestry                // the history of Scroll.MatchesCommit
 }
 
 // MarkBehind compares each scroll's commit across hosts. It adds a Behind problem if another host has a newer commit,

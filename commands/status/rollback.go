@@ -10,7 +10,10 @@ import (
 )
 
 // A Release identifies a change of a scroll across hosts. Each field may be empty.
-type Release struct{ Commit, Run string }
+type Release struct {
+	Commit string `json:"Commit"`
+	Run    string `json:"Run"`
+}
 
 func (r Release) isCommitted() bool { return r.Commit != "" && !strings.HasSuffix(r.Commit, "-dirty") }
 
@@ -23,12 +26,12 @@ func (r Release) describe() string {
 
 // Releases holds a scroll's current release on one host, and the releases that golem rollback has undone since.
 type Releases struct {
-	Current Release
-	Undone  []Release // newest first
+	Current Release   `json:"Current"`
+	Undone  []Release `json:"Undone"` // newest first
 	// IsPartial is set if a rollback left a part out, so that some of the Undone releases may still be in place.
-	IsPartial bool
+	IsPartial bool `json:"IsPartial"`
 	// IsReverted is set if the host matches a descendant of an undone commit, as after git revert.
-	IsReverted bool
+	IsReverted bool `json:"IsReverted"`
 }
 
 // ReadReleases derives the Releases from a scroll's revisions, oldest first, and its present Match.

@@ -109,8 +109,8 @@ func parseFleetReport(data []byte) []apply.HostRun {
 	var doc struct {
 		Hosts []struct {
 			apply.HostRun
-			Scrolls []apply.HostRun
-		}
+			Scrolls []apply.HostRun `json:"scrolls"`
+		} `json:"hosts"`
 	}
 	if !decodeAmongMessages(data, &doc) {
 		return nil
@@ -127,12 +127,12 @@ func parseFleetReport(data []byte) []apply.HostRun {
 // parseSeveralPlans returns the results in the output of plan --json for one host's several scrolls, or nil for any other text.
 func parseSeveralPlans(file string, data []byte) (runs []apply.HostRun) {
 	var doc struct {
-		Host    string
+		Host    string `json:"host"`
 		Scrolls []struct {
-			Name     string
-			Failures []apply.HostFailure
-			Plan     json.RawMessage
-		}
+			Name     string              `json:"name"`
+			Failures []apply.HostFailure `json:"failures"`
+			Plan     json.RawMessage     `json:"plan"`
+		} `json:"scrolls"`
 	}
 	if !decodeAmongMessages(data, &doc) {
 		return nil
@@ -155,7 +155,10 @@ func splitByScroll(data []byte) (parts [][]byte) {
 	start, end, names := 0, 0, map[string]bool{}
 	for line := range bytes.Lines(data) {
 		end += len(line)
-		var message struct{ Type, Name string }
+		var message struct {
+			Type string `json:"type"`
+			Name string `json:"name"`
+		}
 		isJSON := json.Unmarshal(line, &message) == nil
 		endsScroll := message.Type == "report" || (message.Type == "error" && message.Name != "")
 		if isJSON && endsScroll {

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mattn/go-isatty"
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
@@ -35,7 +34,7 @@ func (u *UI) CanAsk() bool {
 	if u.InRollout() {
 		return u.Job.CanAsk
 	}
-	return isatty.IsTerminal(u.Stdin.Fd())
+	return IsTerminal(u.Stdin)
 }
 
 // Ask prints a question and reports whether the user typed "yes".
@@ -43,7 +42,7 @@ func (u *UI) Ask(ctx context.Context, question string) (bool, error) {
 	// Ignore input typed before the question appeared, unless a script is driving the terminal. Assume a script if
 	// stdout is not a terminal, or if the input ends faster than a person could close it.
 	early, ended := "", false
-	if isatty.IsTerminal(u.Stdout.Fd()) {
+	if IsTerminal(u.Stdout) {
 		var err error
 		if early, ended, err = drainInput(int(u.Stdin.Fd())); err != nil {
 			return false, fmt.Errorf("clear the keyboard: %w", err)

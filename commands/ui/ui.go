@@ -9,8 +9,8 @@ import (
 	"os"
 	"strings"
 
-	"github.com/mattn/go-isatty"
 	"golang.org/x/sys/unix"
+	"golang.org/x/term"
 
 	"golem/apply"
 	"golem/commands/display"
@@ -97,7 +97,7 @@ func (u *UI) UsesColor(f *os.File) bool {
 	if force := os.Getenv("CLICOLOR_FORCE"); force != "" && force != "0" {
 		return true
 	}
-	return os.Getenv("TERM") != "dumb" && isatty.IsTerminal(f.Fd())
+	return os.Getenv("TERM") != "dumb" && IsTerminal(f)
 }
 
 // TerminalWidth returns the number of columns of f, or 0 if f is not a terminal.
@@ -148,3 +148,6 @@ func (u *UI) NewDisplay(quiet, asJSON bool) *display.Run {
 	}
 	return display.New(o)
 }
+
+// IsTerminal reports whether f is a terminal.
+func IsTerminal(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }

@@ -16,11 +16,11 @@ import (
 
 // namedKinds has the places where the engine still names a kind. Add none: add a field to port.Traits instead.
 var namedKinds = map[string]string{
-	"apply/past_runs.go":       "git",
-	"apply/report_undo.go":     "command",
-	"plan/doubts_unmatched.go": "directory",
-	"plan/shared_scrolls.go":   "apt dnf service file directory dataset",
-	"plan/warnings.go":         "file process container",
+	"apply/revisions/past_runs.go": "git",
+	"apply/report_undo.go":         "command",
+	"plan/doubts_unmatched.go":     "directory",
+	"plan/shared_scrolls.go":       "apt dnf service file directory dataset",
+	"plan/warnings.go":             "file process container",
 }
 
 var kindOrSort = regexp.MustCompile(`(?i)(kind|sort)s?(\(\))?$|^kinds|MakeKey$`)

@@ -36,7 +36,7 @@ var testPackages = map[string][]string{
 	},
 	"golem/reconcilers/testkit/applytest": {
 		"golem/e2e/steady", "golem/reconcilers/testkit/fake", "golem/apply", "golem/plan", "golem/reconcilers", "golem/reconcilers/port", "golem/reconcilers/host",
-		"golem/reconcilers/testkit/laws", "golem/reconcilers/undo/watch", "golem/state", "golem/scrolls",
+		"golem/reconcilers/testkit/laws", "golem/reconcilers/undo/watch", "golem/reconcilers/upgrade", "golem/state", "golem/scrolls",
 	},
 }
 

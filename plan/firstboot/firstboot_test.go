@@ -28,7 +28,9 @@ func declareKind(name string, inTree, notBooted port.Conduct) {
 	}
 	starts := func(g *scrolls.Glyph) bool { return g.Key.Parts()[0] == "running" }
 	traits := port.Traits{Boot: port.BootRule{Tree: inTree, NotBooted: notBooted, Starts: starts}}
-	port.Register(&port.ResourceType{Name: name, Kinds: []*port.Kind{{Kind: scrolls.Kind{Name: name}, Triggers: triggers, Traits: traits}}})
+	port.Register(func() *port.ResourceType {
+		return &port.ResourceType{Name: name, Kinds: []*port.Kind{{Kind: scrolls.Kind{Name: name}, Triggers: triggers, Traits: traits}}}
+	})
 }
 
 func tree() *host.Host   { return &host.Host{} }

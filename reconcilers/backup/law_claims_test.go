@@ -68,7 +68,7 @@ func (r *rig) journalRecords(records []*state.Record) {
 
 func TestLawARestoreReplacesExactlyTheApplicationsBytes(t *testing.T) {
 	t.Cleanup(steady.Cases(15, 200))
-	port.Register(file.Type(), archive.Type())
+	port.Register(file.Type, archive.Type)
 	rapid.Check(t, func(t *rapid.T) {
 		r, drawn := newRig(t), rapid.Permutation(declarations).Draw(t, "declarations")[:len(drawnDirs)]
 		r.declare("all", "path ROOT/srv")

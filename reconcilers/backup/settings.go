@@ -7,6 +7,7 @@ import (
 
 	"golem/reconcilers/data/restic"
 	"golem/reconcilers/host"
+	"golem/reconcilers/host/shell"
 	"golem/state"
 )
 
@@ -34,7 +35,12 @@ func readSettings(h *host.Host, d *dirs) (settings, *restic.Client, error) {
 		return settings{}, nil, failf("This host has no backup. Apply a scroll with the module restic and its password: golem explain backup")
 	}
 	client := &restic.Client{Host: h, Repository: dir.text("repository"), PasswordFile: dir.pathOf("password"), CacheDir: d.cache}
-	for name, words := range parseAssignments(dir.files["env"]) {
+	env, envErr := shell.Assignments(dir.files["env"])
+	values, err := shell.Assignments(dir.files["settings"])
+	if err := cmp.Or(envErr, err); err != nil {
+		return settings{}, nil, failf("The settings in %s are damaged: %v. Run golem apply.", d.settings, err)
+	}
+	for name, words := range env {
 		client.Env = append(client.Env, name+"="+strings.Join(words, ""))
 	}
 	if dir.has("ssh_key") {
@@ -43,7 +49,6 @@ func readSettings(h *host.Host, d *dirs) (settings, *restic.Client, error) {
 	if dir.has("known_hosts") {
 		client.KnownHostsFile = dir.pathOf("known_hosts")
 	}
-	values := parseAssignments(dir.files["settings"])
 	one := func(name string) string { return strings.Join(values[name], "") }
 	client.Directory = one("directory")
 	stopLimit, err := time.ParseDuration(cmp.Or(one("stop_limit"), "0"))
@@ -54,31 +59,4 @@ func readSettings(h *host.Host, d *dirs) (settings, *restic.Client, error) {
 		stopLimit: stopLimit, repository: client.Repository, keyFile: one("key_file"), schedule: one("schedule"), directory: client.Directory,
 		ignore: values["ignore"], exclude: values["exclude"], keep: values["keep"],
 	}, client, nil
-}
-
-// parseAssignments reads the shell syntax that all copies of the module write: [export] NAME='word' and NAME=('word' …).
-func parseAssignments(text string) map[string][]string {
-	values := map[string][]string{}
-	for {
-		name, rest, found := strings.Cut(text, "=")
-		if !found {
-			return values
-		}
-		name = strings.TrimPrefix(strings.TrimLeft(name, ")\n"), "export ")
-		for text = strings.TrimPrefix(rest, "("); strings.HasPrefix(text, "'"); text = strings.TrimPrefix(text, " ") {
-			var word string
-			word, text = cutQuoted(text)
-			values[name] = append(values[name], word)
-		}
-	}
-}
-
-// cutQuoted splits off a word in single quotes, which may contain escaped quotes.
-func cutQuoted(text string) (word, rest string) {
-	word, rest, _ = strings.Cut(text[1:], "'")
-	if strings.HasPrefix(rest, `\''`) {
-		more, rest := cutQuoted(rest[2:])
-		return word + "'" + more, rest
-	}
-	return word, rest
 }

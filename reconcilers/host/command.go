@@ -27,49 +27,49 @@ type Output struct {
 
 // A Command is an external command: an argument list, never a line for a shell.
 type Command struct {
-	Argv []string
-	Env  []string // added to golem's environment
-	Dir  string   // the working directory; "" for golem's own
+	Argv []string `json:"Argv"`
+	Env  []string `json:"Env"` // added to golem's environment
+	Dir  string   `json:"Dir"` // the working directory; "" for golem's own
 	// Unset lists environment variables that the command must not inherit.
-	Unset []string `json:",omitempty"`
+	Unset []string `json:"Unset,omitempty"`
 	// DefaultUmask runs the command with umask 022 instead of golem's.
-	DefaultUmask bool `json:",omitempty"`
+	DefaultUmask bool `json:"DefaultUmask,omitempty"`
 	// Stdin is the command's input, or nil for none.
-	Stdin []byte
+	Stdin []byte `json:"Stdin"`
 	// StdinIsFile passes Stdin as a file in memory, and not through a pipe. The command then gets all of its input even
 	// if golem is killed, and can open /dev/stdin as any user.
-	StdinIsFile bool `json:",omitempty"`
+	StdinIsFile bool `json:"StdinIsFile,omitempty"`
 	// Source, if set, replaces Stdin, and Sink receives the standard output. Use them for data too large for memory.
 	Source io.Reader `json:"-"`
 	Sink   io.Writer `json:"-"`
 	// Changes must be set if the command may change the host. golem then syncs the disks afterwards, and lets the
 	// command finish on an interrupt. If golem is killed, the next run waits for the command.
-	Changes bool
+	Changes bool `json:"Changes"`
 	// Awaited marks a read-only command for which the next run must wait if golem is killed. Set it if the command holds
 	// a lock, or reads files that the next run may change. Ctrl-C still kills such a command.
-	Awaited bool
+	Awaited bool `json:"Awaited"`
 	// ClipOutput keeps only the beginning and end of a long stdout. Set it if no code parses the output.
 	// stderr is clipped regardless.
-	ClipOutput bool
+	ClipOutput bool `json:"ClipOutput"`
 	// MaxOutput, if set, limits stdout and stderr to that many bytes each, and turns clipping off. A command that
 	// prints more is killed, and Do returns the beginning with ErrTooMuchOutput.
-	MaxOutput int `json:",omitempty"`
+	MaxOutput int `json:"MaxOutput,omitempty"`
 	// OwnLocale runs the command in golem's locale. By default it gets LC_ALL=C, so that golem can parse its output.
-	OwnLocale bool
+	OwnLocale bool `json:"OwnLocale"`
 	// ToldBy lists the files, with symlinks resolved, that fully determine the command's output. To find out if the output
 	// has changed, a later run checks these files instead of running the command again; see Trace.
-	ToldBy []string `json:",omitempty"`
+	ToldBy []string `json:"ToldBy,omitempty"`
 	// Description, if set, replaces the command line in the progress display.
 	Description string `json:"-"`
 	// LogAs, if set, is the glyph under which Host.Log records the output.
 	LogAs scrolls.Key `json:"-"`
 	// Secret hides the arguments in all messages.
-	Secret  bool
-	Timeout time.Duration
+	Secret  bool          `json:"Secret"`
+	Timeout time.Duration `json:"Timeout"`
 	// As is the user to run the command as, or nil for golem's user.
-	As *Credentials
+	As *Credentials `json:"As"`
 	// Cage is the sandbox to run the command in, or nil.
-	Cage Cage
+	Cage Cage `json:"Cage"`
 }
 
 // Mentions reports whether one of the command's arguments or variables contains a text.
@@ -85,8 +85,9 @@ type Cage interface {
 
 // Credentials are a user's numeric ids.
 type Credentials struct {
-	UID, GID int
-	Groups   []int // supplementary groups
+	UID    int   `json:"UID"`
+	GID    int   `json:"GID"`
+	Groups []int `json:"Groups"` // supplementary groups
 }
 
 // Query runs a program that only reads, for at most timeout. A plan may call it.

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"golem/internal/flock"
 	"golem/reconcilers/host/linux"
 )
 
@@ -24,7 +25,7 @@ func (h *Host) runMarked(cmd *exec.Cmd) error {
 		return fmt.Errorf("mark the command: %w", err)
 	}
 	defer mark.Close()
-	if err := syscall.Flock(int(mark.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+	if err := flock.Try(mark); err != nil {
 		return fmt.Errorf("mark the command: %s: %w", h.Running, err)
 	}
 	linux.LabelForChildren(mark)
@@ -37,7 +38,7 @@ func (h *Host) runMarked(cmd *exec.Cmd) error {
 	}
 	err = cmd.Wait()
 	// Unlock explicitly, because a daemon may have inherited the descriptor from the command.
-	return errors.Join(err, syscall.Flock(int(mark.Fd()), syscall.LOCK_UN), os.Remove(h.Running))
+	return errors.Join(err, flock.Unlock(mark), os.Remove(h.Running))
 }
 
 // AwaitCommands waits for a command that is still running after golem was killed. The command has ended once its lock on
@@ -56,7 +57,7 @@ func (h *Host) AwaitCommands(ctx context.Context, limit time.Duration) error {
 	defer mark.Close()
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	for syscall.Flock(int(mark.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil {
+	for flock.Try(mark) != nil {
 		group := markedGroup(mark)
 		if group > 0 && errors.Is(syscall.Kill(-group, 0), syscall.ESRCH) {
 			break

@@ -6,7 +6,7 @@ import (
 	"golem/scrolls"
 )
 
-// This file has the values that the commands, the engine and the kinds hand to each other while a host is open (ADR 0221).
+// This file has the values that the commands, the engine and the kinds hand to each other while a host is open.
 // A value that only saves work belongs in Host.Cache instead.
 
 // A RunState belongs to one Host. Its zero value is that of a run which has set nothing. It has no lock: each field is

@@ -95,8 +95,8 @@ func lookOf(st *unix.Stat_t) Look {
 
 // An Asked is a recorded query, with the hash of its output.
 type Asked struct {
-	Command Command
-	Answer  uint64 // a hash
+	Command Command `json:"Command"`
+	Answer  uint64  `json:"Answer"` // a hash
 }
 
 // errMoved invalidates a Trace in which two observations of one path differ.

@@ -118,3 +118,6 @@ func WrittenAlike(a, b scrolls.Attrs) bool {
 
 // IsBase reports whether the kind declares a whole file, directory or link, as opposed to an edit.
 func (k *Kind) IsBase() bool { return k != nil && k.Base != nil }
+
+// IsEdit reports whether the kind edits a part of a file.
+func (k *Kind) IsEdit() bool { return k != nil && k.Edit != nil }

@@ -51,10 +51,14 @@ func (s stub) FilesBefore(*World) iter.Seq2[string, []replace.PathNode] {
 }
 
 func use(t *testing.T, list ...stub) *World {
-	before := known.Swap(nil)
-	t.Cleanup(func() { known.Store(before) })
+	before := registered
+	registered = nil
+	t.Cleanup(func() {
+		registered = before
+		Register()
+	})
 	for _, s := range list {
-		Register(&ResourceType{Name: s.name, Packages: s})
+		Register(func() *ResourceType { return &ResourceType{Name: s.name, Packages: s} })
 	}
 	return NewWorld(&host.Host{}, nil)
 }

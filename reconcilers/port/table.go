@@ -2,15 +2,13 @@ package port
 
 import (
 	"cmp"
-	"maps"
-	"slices"
 	"sync"
 	"sync/atomic"
 
 	"golem/scrolls"
 )
 
-// A table has the resource types that this golem knows. Register replaces it whole, so a lookup needs no lock.
+// A table has the resource types that this golem knows. A table never changes, so a lookup needs no lock.
 type table struct {
 	types  []*ResourceType
 	kinds  []*Kind // without the internal ones
@@ -19,24 +17,33 @@ type table struct {
 }
 
 var (
-	known       atomic.Pointer[table]
+	known       atomic.Pointer[table] // nil until the first lookup after Register
 	registering sync.Mutex
+	registered  []func() *ResourceType
 
-	noTable     table
 	unknownType ResourceType
 )
 
-func knownTypes() *table { return cmp.Or(known.Load(), &noTable) }
-
-// Register adds resource types to the table, unless it has their names already. Only reconcilers/list.go and tests call it.
-func Register(types ...*ResourceType) {
+// Register adds resource types to the table, unless it has their names already. The first lookup calls the functions, so that
+// golem starts quickly. Only reconcilers/list.go and tests call Register.
+func Register(types ...func() *ResourceType) {
 	registering.Lock()
 	defer registering.Unlock()
-	old := knownTypes()
-	next := &table{slices.Clip(old.types), slices.Clip(old.kinds), map[string]*ResourceType{}, map[string]*Kind{}}
-	maps.Copy(next.byName, old.byName)
-	maps.Copy(next.byKind, old.byKind)
-	for _, t := range types {
+	for _, describe := range types {
+		registered = append(registered, sync.OnceValue(describe))
+	}
+	known.Store(nil)
+}
+
+func knownTypes() *table {
+	if t := known.Load(); t != nil {
+		return t
+	}
+	registering.Lock()
+	defer registering.Unlock()
+	next := &table{byName: map[string]*ResourceType{}, byKind: map[string]*Kind{}}
+	for _, describe := range registered {
+		t := describe()
 		if next.byName[t.Name] != nil {
 			continue
 		}
@@ -48,6 +55,7 @@ func Register(types ...*ResourceType) {
 		}
 	}
 	known.Store(next)
+	return next
 }
 
 // Types returns all resource types, in the order of reconcilers/list.go. The caller must not change the list.

@@ -7,7 +7,7 @@ import (
 	"golem/scrolls"
 )
 
-// Traits has a kind's decisions (ADR 0220). The engine, the commands and the other kinds ask here, and keep no list of kinds'
+// Traits has a kind's decisions. The engine, the commands and the other kinds ask here, and keep no list of kinds'
 // names. Boot, Claims, Path and InTest are required: reconcilers/traits_test.go fails for a kind that lacks one.
 type Traits struct {
 	// Boot is the kind's conduct in a file tree, and before the boot.
@@ -21,6 +21,8 @@ type Traits struct {
 
 	// IsPackage is set for a kind whose resources are the host's packages, by their names.
 	IsPackage bool
+	// IsAccount is set for a kind whose resources let somebody log in.
+	IsAccount bool
 	// Images is set for a kind that runs the images of containers.
 	Images ImageReader
 	// Units is set for a kind that runs units of the system's systemd. It lists them for the name in a glyph's key, or for a

@@ -142,7 +142,10 @@ type Turn struct {
 }
 
 // A Remain names a resource that a removal leaves on the host, and the reason.
-type Remain struct{ Name, Why string }
+type Remain struct {
+	Name string `json:"Name"`
+	Why  string `json:"Why"`
+}
 
 // A Warning in a plan points out that a glyph may not work as its author expects.
 type Warning struct {

@@ -19,29 +19,30 @@ import (
 // A Wish holds the command-line options of an upgrade or its rollback.
 type Wish struct {
 	// Packages and Excluded select packages, like "nginx", "php*" or "apt:nginx". If Packages is empty, all are upgraded.
-	Packages, Excluded []string
-	Security           bool
-	Full               bool
-	AutoremoveKernels  bool
-	Settings           scrolls.UpgradeSettings
+	Packages          []string                `json:"Packages"`
+	Excluded          []string                `json:"Excluded"`
+	Security          bool                    `json:"Security"`
+	Full              bool                    `json:"Full"`
+	AutoremoveKernels bool                    `json:"AutoremoveKernels"`
+	Settings          scrolls.UpgradeSettings `json:"Settings"`
 	// FailedSources are the sources that were unreachable when the plan was shown. The apply does not update the lists again.
-	FailedSources []port.FailedSource
+	FailedSources []port.FailedSource `json:"FailedSources"`
 	// Blocks are the versions to leave out, the oldest first. With OverridesBlocks, the plan only names them.
-	Blocks          []Block `json:",omitempty"`
-	OverridesBlocks bool    `json:",omitempty"`
+	Blocks          []Block `json:"Blocks,omitempty"`
+	OverridesBlocks bool    `json:"OverridesBlocks,omitempty"`
 	// Kept is the number of upgrades that remain available for rollback.
-	Kept int
+	Kept int `json:"Kept"`
 
 	// Back requests a rollback. Number identifies the upgrade to roll back; it is 0 if crash recovery has already undone it.
-	Back   bool
-	Number int64
+	Back   bool  `json:"Back"`
+	Number int64 `json:"Number"`
 	// OnlyNewest stops a rollback from falling back to an older upgrade when the newest has nothing to roll back. In a
 	// fleet, all hosts must roll back the same rollout.
-	OnlyNewest bool
+	OnlyNewest bool `json:"OnlyNewest"`
 	// versions limits an upgrade to one version of each of some packages.
 	versions map[string]string
 	// Reboots is set if golem will reboot the host afterwards when required.
-	Reboots bool
+	Reboots bool `json:"Reboots"`
 }
 
 // Kind is an internal glyph kind that carries the options of an upgrade to the planner. No scroll can declare it.

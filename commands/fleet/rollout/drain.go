@@ -20,12 +20,12 @@ const (
 
 // A Condition is a host's answer to the question whether it serves.
 type Condition struct {
-	HasAnswered bool
-	Fitness     Fitness
-	Cause       string // why the host is not Fit
-	IsDrained   bool   // the host's journal says so
-	IsPaused    bool
-	IsRetired   bool // the host is Unfit, because its scroll was destroyed
+	HasAnswered bool    `json:"HasAnswered"`
+	Fitness     Fitness `json:"Fitness"`
+	Cause       string  `json:"Cause"`     // why the host is not Fit
+	IsDrained   bool    `json:"IsDrained"` // the host's journal says so
+	IsPaused    bool    `json:"IsPaused"`
+	IsRetired   bool    `json:"IsRetired"` // the host is Unfit, because its scroll was destroyed
 }
 
 // Serves reports whether the host is known to be fit and in service.

@@ -10,8 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"golang.org/x/sys/unix"
-
+	"golem/internal/flock"
 	"golem/internal/phrases"
 )
 
@@ -39,7 +38,7 @@ func (p *Podman) newLease(ctx context.Context) (lease, error) {
 		return lease{}, phrases.WrapWithHint(fmt.Errorf("create golem's cache: %w", err), "set XDG_CACHE_HOME to a directory that you may write to")
 	}
 	// This lock keeps other tests from seeing the new directory before it is locked.
-	parent, err := lockDir(all, unix.LOCK_EX)
+	parent, err := lockDir(all, flock.Lock)
 	if err != nil {
 		return lease{}, err
 	}
@@ -51,7 +50,7 @@ func (p *Podman) newLease(ctx context.Context) (lease, error) {
 	if err := os.Mkdir(own, 0o700); err != nil {
 		return lease{}, fmt.Errorf("write to golem's cache: %w", err)
 	}
-	dir, err := lockDir(own, unix.LOCK_EX)
+	dir, err := lockDir(own, flock.Lock)
 	return lease{dir}, err
 }
 
@@ -64,8 +63,8 @@ func (p *Podman) removeAbandoned(ctx context.Context, parent *os.File) error {
 		if !strings.HasPrefix(name, namePrefix) {
 			continue
 		}
-		dir, err := lockDir(filepath.Join(parent.Name(), name), unix.LOCK_EX|unix.LOCK_NB)
-		if errors.Is(err, unix.EWOULDBLOCK) || errors.Is(err, fs.ErrNotExist) {
+		dir, err := lockDir(filepath.Join(parent.Name(), name), flock.Try)
+		if errors.Is(err, flock.ErrHeld) || errors.Is(err, fs.ErrNotExist) {
 			continue // that test still runs, or has just ended
 		}
 		if err == nil {
@@ -86,12 +85,12 @@ func (p *Podman) removeLeased(ctx context.Context, l lease) error {
 	return l.release()
 }
 
-func lockDir(path string, how int) (*os.File, error) {
+func lockDir(path string, lock func(*os.File) error) (*os.File, error) {
 	dir, err := os.Open(path)
 	if err != nil {
 		return nil, fmt.Errorf("read golem's cache: %w", err)
 	}
-	if err := unix.Flock(int(dir.Fd()), how); err != nil {
+	if err := lock(dir); err != nil {
 		return nil, errors.Join(fmt.Errorf("lock %s: %w", path, err), dir.Close())
 	}
 	return dir, nil

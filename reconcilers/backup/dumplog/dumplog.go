@@ -13,9 +13,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
 	"time"
 
+	"golem/internal/flock"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kinds/database"
 )
@@ -97,7 +97,7 @@ func (s Store) Update(change func(*Log)) error {
 		return err
 	}
 	defer lock.Close()
-	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
+	if err := flock.Lock(lock); err != nil {
 		return host.Wrap(err, "lock", s.dir())
 	}
 	log, err := s.Read()

@@ -8,8 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
-
+	"golem/internal/flock"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/proc"
 )
@@ -59,7 +58,7 @@ func (l *Lock) Close() error { return l.signals.close() }
 func (l *Lock) Acquire(ctx context.Context, interrupts bool) (err error) {
 	defer func() { err = errors.Join(err, l.signals.lower(interruptSignal)) }()
 	for attempt, free := 0, time.Now(); ; attempt++ {
-		if err := unix.Flock(int(l.signals.dir.Fd()), unix.LOCK_EX|unix.LOCK_NB); !errors.Is(err, unix.EWOULDBLOCK) {
+		if err := flock.Try(l.signals.dir); !errors.Is(err, flock.ErrHeld) {
 			return host.Wrap(err, "lock", l.signals.dir.Name())
 		}
 		if attempt == 2 { // the lock of a Look is gone by now
@@ -79,7 +78,7 @@ func (l *Lock) Acquire(ctx context.Context, interrupts bool) (err error) {
 // StepAside unlocks the state directory, which a step of the run may need. It returns when no run is at work, when a run
 // waits for this process, or after maxWait. Call Acquire next.
 func (l *Lock) StepAside(ctx context.Context) error {
-	if err := errors.Join(l.signals.raise(asideSignal), unix.Flock(int(l.signals.dir.Fd()), unix.LOCK_UN)); err != nil {
+	if err := errors.Join(l.signals.raise(asideSignal), flock.Unlock(l.signals.dir)); err != nil {
 		return err
 	}
 	if runs := l.signals.raisedBy(runSignal); len(runs) > 0 {
@@ -179,7 +178,7 @@ func Look(stateDir string) (status Status) {
 		return status // no command has ever run
 	}
 	defer s.close() //nolint:errcheck // the exit releases the lock, too
-	isLocked := errors.Is(unix.Flock(int(s.dir.Fd()), unix.LOCK_SH|unix.LOCK_NB), unix.EWOULDBLOCK)
+	isLocked := errors.Is(flock.TryShared(s.dir), flock.ErrHeld)
 	status.IsBusy = isLocked || s.isRaised(asideSignal)
 	status.IsInPhase, status.IsRestoring = s.isRaised(phaseSignal), s.isRaised(restoreSignal)
 	for _, run := range s.raisedBy(runSignal) {

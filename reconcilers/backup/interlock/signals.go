@@ -19,6 +19,8 @@ import (
 	"os"
 	"time"
 
+	"golem/internal/flock"
+
 	"golang.org/x/sys/unix"
 )
 
@@ -93,7 +95,7 @@ func (s *signals) lockedBytes(start, end int64) []int64 {
 
 // close unlocks explicitly, because a child between fork and exec shares the open directory.
 func (s *signals) close() error {
-	return errors.Join(unix.FcntlFlock(s.dir.Fd(), setLock, &unix.Flock_t{Type: unix.F_UNLCK}), unix.Flock(int(s.dir.Fd()), unix.LOCK_UN), s.dir.Close())
+	return errors.Join(unix.FcntlFlock(s.dir.Fd(), setLock, &unix.Flock_t{Type: unix.F_UNLCK}), flock.Unlock(s.dir), s.dir.Close())
 }
 
 func sleep(ctx context.Context, d time.Duration) error {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/host/shell"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/stopped"
 	"golem/scrolls"
@@ -200,13 +201,14 @@ func HoldsOtherScrolls(w *port.World) bool {
 	return isSetUp && (!exists(w, stopped.BackupStateDir+"/series") || exists(w, stopped.RestoreJobsDir+"/"+PathsItem))
 }
 
-var quoting = strings.NewReplacer("'", `'\''`, "\n", `'$'\n''`, "\r", `'$'\r''`)
+// lineBreaks keeps a quoted word on one line.
+var lineBreaks = strings.NewReplacer("\n", `'$'\n''`, "\r", `'$'\r''`)
 
 // CommandLine quotes a command for a line of an item's file, which bash runs.
 func CommandLine(argv ...string) string {
 	var words []string
 	for _, word := range argv {
-		words = append(words, "'"+quoting.Replace(word)+"'")
+		words = append(words, lineBreaks.Replace(shell.Quote(word)))
 	}
 	return strings.Join(words, " ")
 }

@@ -59,7 +59,9 @@ func FollowedIn(records iter.Seq[*state.Record]) (all []Followed) {
 }
 
 func projectDir(r *state.Record, g *scrolls.Glyph) Followed {
-	var project struct{ Dir string }
+	var project struct {
+		Dir string `json:"Dir"`
+	}
 	_ = json.Unmarshal(r.After, &project) // the kind reports a damaged record
 	declared, _ := g.Attrs["dir"].(string)
 	return Followed{declared, project.Dir}

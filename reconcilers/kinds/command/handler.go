@@ -9,6 +9,7 @@ import (
 
 	"golem/internal/pattern"
 	"golem/reconcilers/host"
+	"golem/reconcilers/host/shell"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/triggers"
 	"golem/scrolls"
@@ -57,7 +58,7 @@ func Line(g *scrolls.Glyph) string {
 	words := slices.Concat(prefix, args.run)
 	for i, word := range words {
 		if !plainWord().MatchString(word) {
-			words[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+			words[i] = shell.Quote(word)
 		}
 	}
 	return strings.Join(words, " ")

@@ -14,7 +14,9 @@ import (
 type imageReader struct{}
 
 func (imageReader) Stored(stored json.RawMessage) (port.ImageIDs, error) {
-	var p struct{ Services map[string]service }
+	var p struct {
+		Services map[string]service `json:"Services"`
+	}
 	err := json.Unmarshal(stored, &p)
 	ids := port.ImageIDs{"": ""} // the printed map names a release, so it keeps this entry of earlier golems
 	for name, s := range p.Services {
@@ -37,7 +39,9 @@ func (imageReader) EditedFiles(s *state.Step) (string, error) {
 		return "", nil
 	}
 	var was, is struct {
-		Copies map[string]struct{ Hash string }
+		Copies map[string]struct {
+			Hash string `json:"Hash"`
+		}
 	}
 	err := cmp.Or(json.Unmarshal(s.Before.After, &was), json.Unmarshal(s.After.After, &is))
 	if err != nil || was.Copies == nil || maps.Equal(was.Copies, is.Copies) {

@@ -78,8 +78,8 @@ func (Reconciler) ShowFound(r *state.Record) json.RawMessage {
 // TellFound is a part of the port.ResourceType.
 func (Reconciler) TellFound(shown json.RawMessage) string {
 	var found struct {
-		Dir      string
-		Services map[string]any
+		Dir      string         `json:"Dir"`
+		Services map[string]any `json:"Services"`
 	}
 	if err := json.Unmarshal(shown, &found); err != nil {
 		return string(shown)

@@ -79,7 +79,7 @@ func TestPortsAreParsedAndConflictsDetected(t *testing.T) {
 
 // A host without an engine is told what it lacks, unless the run brings it.
 func TestAMissingEngineIsAnErrorUnlessTheRunInstallsIt(t *testing.T) {
-	port.Register(apt.Type()) // as package reconcilers does
+	port.Register(apt.Type) // as package reconcilers does
 	h, err := host.OpenHost(t.TempDir())
 	if err != nil {
 		t.Fatal(err)

@@ -7,9 +7,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
+	"golem/internal/flock"
 	"golem/reconcilers/host"
 	"golem/reconcilers/system/room"
 )
@@ -42,11 +42,11 @@ func TryLock(dir string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err = syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err == nil {
+	if err = flock.Try(f); err == nil {
 		return f, nil
 	}
 	f.Close()
-	if errors.Is(err, syscall.EWOULDBLOCK) {
+	if errors.Is(err, flock.ErrHeld) {
 		return nil, ErrBusy
 	}
 	return nil, failed(err, "lock %s", dir)

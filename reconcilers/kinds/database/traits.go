@@ -14,4 +14,6 @@ var userTraits = port.Traits{
 	Claims: port.Claims{None: "the files belong to the programs that golem runs"},
 	Path:   port.PathTraits{Change: port.NoPath},
 	InTest: port.MayUseContainers,
+
+	IsAccount: true,
 }

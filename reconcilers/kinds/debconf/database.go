@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"golem/internal/flock"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/replace"
 	"golem/reconcilers/port"
@@ -131,12 +132,13 @@ func lock(ctx context.Context, h *host.Host, file string) (unlock func(), err er
 			return func() {}, nil
 		}
 		if err == nil {
-			if err = unix.Flock(fd, unix.LOCK_EX|unix.LOCK_NB); err == nil {
-				return func() { unix.Close(fd) }, nil
+			f := os.NewFile(uintptr(fd), file)
+			if err = flock.Try(f); err == nil {
+				return func() { f.Close() }, nil
 			}
-			unix.Close(fd)
+			f.Close()
 		}
-		if !errors.Is(err, unix.EWOULDBLOCK) || wait <= 0 {
+		if !errors.Is(err, flock.ErrHeld) || wait <= 0 {
 			return nil, fmt.Errorf("lock debconf's %s: %w", name, err)
 		}
 		if err := h.Wait(ctx, time.Second/2); err != nil {

@@ -207,7 +207,9 @@ func (d *describer) entryRemark(g *scrolls.Glyph) string {
 		return ""
 	}
 	if i := d.want.is.of(g.Key, d.edits); i >= 0 {
-		var receipt struct{ Also []string }
+		var receipt struct {
+			Also []string `json:"Also"`
+		}
 		if json.Unmarshal(d.edits[i].Inverse, &receipt) == nil && len(receipt.Also) > 0 {
 			shown := receipt.Also[:min(len(receipt.Also), 5)]
 			more := ""

@@ -7,6 +7,8 @@ var userTraits = port.Traits{
 	Claims: port.Claims{None: "the system's tools keep the files, and change them too"},
 	Path:   port.PathTraits{Change: port.NoPath},
 	InTest: port.AppliesInTest,
+
+	IsAccount: true,
 }
 
 var groupTraits = port.Traits{

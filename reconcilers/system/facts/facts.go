@@ -18,6 +18,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/linux"
+	"golem/reconcilers/host/shell"
 	"golem/reconcilers/port"
 )
 
@@ -98,18 +99,7 @@ func osRelease(h *host.Host) map[string]string {
 	if text == "" {
 		text = port.ReadOrEmpty(h, "/usr/lib/os-release")
 	}
-	return assignments(text)
-}
-
-// assignments parses lines like NAME="value".
-func assignments(text string) map[string]string {
-	values := map[string]string{}
-	for line := range strings.Lines(text) {
-		if name, value, ok := strings.Cut(strings.TrimSpace(line), "="); ok {
-			values[name] = strings.Trim(value, `"'`)
-		}
-	}
-	return values
+	return shell.Settings(text)
 }
 
 // selinuxMode returns "enforcing", "permissive" or "disabled". For a host that is not booted, that is its configured mode.
@@ -121,7 +111,7 @@ func selinuxMode(h *host.Host) string {
 		case "0":
 			return "permissive"
 		}
-	} else if mode := strings.ToLower(assignments(port.ReadOrEmpty(h, "/etc/selinux/config"))["SELINUX"]); mode == "enforcing" || mode == "permissive" {
+	} else if mode := strings.ToLower(shell.Settings(port.ReadOrEmpty(h, "/etc/selinux/config"))["SELINUX"]); mode == "enforcing" || mode == "permissive" {
 		return mode
 	}
 	return "disabled"

@@ -10,12 +10,12 @@ import (
 // A Manager is an instance of systemd: System, or a user's. For a user, systemctl runs as that user, so it changes the
 // home directory only with the user's permissions.
 type Manager struct {
-	User string // the login name; "" for System
-	UID  int
-	Home string
-	As   *host.Credentials // nil for golem's own user
+	User string            `json:"User"` // the login name; "" for System
+	UID  int               `json:"UID"`
+	Home string            `json:"Home"`
+	As   *host.Credentials `json:"As"` // nil for golem's own user
 	// Offline reports that a user's systemd does not run. Then systemctl itself reads and changes the links of units.
-	Offline bool
+	Offline bool `json:"Offline"`
 }
 
 // System is the system's own systemd. The functions of this package that take no Manager talk to it.

@@ -33,7 +33,11 @@ type Bench struct {
 
 // New draws a random host and a glyph of the given kind. The caller must close the Bench.
 func New(t *rapid.T, s Subject, kind *port.Kind) *Bench {
-	port.Register(append([]*port.ResourceType{s.Type}, s.Sweepers...)...)
+	for _, t := range append([]*port.ResourceType{s.Type}, s.Sweepers...) {
+		if port.TypeOf(t.Name).Reconciler == nil {
+			port.Register(func() *port.ResourceType { return t })
+		}
+	}
 	base := ""
 	if st, err := os.Stat("/dev/shm"); err == nil && st.IsDir() && s.InMemory {
 		base = "/dev/shm"

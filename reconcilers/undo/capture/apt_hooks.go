@@ -23,7 +23,10 @@ const (
 )
 
 // A period is a span of time, in nanoseconds.
-type period struct{ Start, End int64 }
+type period struct {
+	Start int64 `json:"Start"`
+	End   int64 `json:"End"`
+}
 
 // placeHookConfig adds apt hooks that log the time before and after the host's own hooks. The "start" hooks run first,
 // because apt reads this file before the host's configuration. The "end" hooks run last, because apt applies settings

@@ -23,20 +23,20 @@ const insideName = "golem-cage"
 
 // An order holds the instructions that golem passes to the sandbox's init process.
 type order struct {
-	Root    string // the host's root directory
-	Scratch string // the directory for the overlays' upper layers
-	Hidden  string // a directory of golem's to hide from the command: Scratch or one of its parents
-	Reach   []string
-	Argv    []string
-	Env     []string
-	Dir     string
-	As      *syscall.Credential
+	Root    string              `json:"Root"`    // the host's root directory
+	Scratch string              `json:"Scratch"` // the directory for the overlays' upper layers
+	Hidden  string              `json:"Hidden"`  // a directory of golem's to hide from the command: Scratch or one of its parents
+	Reach   []string            `json:"Reach"`
+	Argv    []string            `json:"Argv"`
+	Env     []string            `json:"Env"`
+	Dir     string              `json:"Dir"`
+	As      *syscall.Credential `json:"As"`
 	// Terminal is true if the command gets its own pseudo-terminal.
-	Terminal bool
+	Terminal bool `json:"Terminal"`
 	// Piped is true if the command reads golem's standard input instead of its pseudo-terminal.
-	Piped bool
+	Piped bool `json:"Piped"`
 	// Systemd is a snapshot of the host's units, from which the sandbox's fake systemctl answers queries.
-	Systemd shimState
+	Systemd shimState `json:"Systemd"`
 }
 
 // A report is a message from the sandbox's init process. It sends one when the sandbox is ready, and one when the

@@ -80,7 +80,7 @@ type manager struct {
 type shimState struct {
 	hostUnits
 	// Stopped lists running units to report as stopped. They belong to the command's previous version, which is being undone.
-	Stopped []string
+	Stopped []string `json:"Stopped"`
 }
 
 // The exit codes of systemctl.

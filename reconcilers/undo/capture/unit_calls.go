@@ -20,9 +20,9 @@ type UnitAction struct {
 // hostUnits is systemd's state on the host, from just before a command starts.
 type hostUnits struct {
 	// System is the answer of is-system-running; "" if systemd does not run.
-	System string
+	System string `json:"System"`
 	// Units has the properties of each loaded unit, by its primary name.
-	Units map[string]map[string]string
+	Units map[string]map[string]string `json:"Units"`
 }
 
 // stateChanged is the systemd property with the time of a unit's last change of state, including a reload. The property

@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"golem/internal/flock"
 	"golem/reconcilers/host"
 	"golem/state"
 )
@@ -243,9 +244,7 @@ func openLog(file string) (*logFile, []entry, error) {
 		return nil, nil, err
 	}
 	l := &logFile{File: f}
-	for err = unix.EINTR; errors.Is(err, unix.EINTR); {
-		err = unix.Flock(int(f.Fd()), unix.LOCK_EX)
-	}
+	err = flock.Lock(f)
 	var st fs.FileInfo
 	var entries []entry
 	if err == nil {

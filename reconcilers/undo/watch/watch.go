@@ -19,34 +19,34 @@ import (
 type Options struct {
 	// Skip lists paths that are not recorded, with their contents. The kernel's virtual files and golem's own are
 	// always skipped.
-	Skip []string
+	Skip []string `json:"Skip"`
 	// Except lists files that are recorded although they are below a path in Skip.
-	Except []string
+	Except []string `json:"Except"`
 	// SkipFiles lists paths whose changes are recorded only if the writer, or an ancestor, has the environment variable
 	// that Author names. For example, a package script's edit is recorded, but dpkg's own write is not.
-	SkipFiles []string
+	SkipFiles []string `json:"SkipFiles"`
 	// SkipSuffixes lists the suffixes of temporary files, which are not recorded.
-	SkipSuffixes []string
+	SkipSuffixes []string `json:"SkipSuffixes"`
 	// Author names an environment variable that identifies who makes a change, like DPKG_MAINTSCRIPT_PACKAGE. It is read
 	// from the writing process or its ancestors. If Author is set, new files from processes without the variable are not
 	// recorded.
-	Author string
+	Author string `json:"Author"`
 	// MaxSize is the size limit for saving a file's old content, or 0 for no limit. A larger file is reported in Log.Gaps.
-	MaxSize int64
+	MaxSize int64 `json:"MaxSize"`
 	// Strict fails a system call if the path's old state cannot be saved, as on a full disk. Otherwise the call
 	// continues, and Log.Gaps reports it.
-	Strict bool
+	Strict bool `json:"Strict"`
 	// Reserve is the number of bytes that must stay free on the disk after saving a file's old content. The space for the
 	// log's closing entries is added to it. 0 disables the check.
-	Reserve int64
+	Reserve int64 `json:"Reserve"`
 	// Ahead lists paths that the command is known to change. They are logged before it starts, in order, with one sync
 	// and regardless of MaxSize. If that fails, the command does not start.
 	Ahead []string `json:"-"`
 	// Staged lists the extensions of files that the command writes and then renames, like ".dpkg-new". If it is set,
 	// recovery finds every new path after a power cut. That costs an fsync for each new path without such an extension.
-	Staged []string
+	Staged []string `json:"Staged"`
 	// Unmerged lists directories whose files an undo never merges, so that the log omits their new content.
-	Unmerged []string
+	Unmerged []string `json:"Unmerged"`
 }
 
 // EntrySize is the approximate size of a path's log entry, without file content.
@@ -178,10 +178,10 @@ func (s *session) recordAhead() (err error) {
 // An order is the configuration that golem passes to a listener.
 type order struct {
 	Options
-	Root string // the host's root directory
-	Log  string
+	Root string `json:"Root"` // the host's root directory
+	Log  string `json:"Log"`
 	// PID is the command's process.
-	PID int
+	PID int `json:"PID"`
 }
 
 func newOrder(h *host.Host, log string, o Options) order {

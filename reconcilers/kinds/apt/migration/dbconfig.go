@@ -13,6 +13,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/pathclass"
 	"golem/reconcilers/host/rootfs"
+	"golem/reconcilers/host/shell"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/dpkg"
 	"golem/reconcilers/system/passwd"
@@ -125,8 +126,8 @@ SELECT table_name, column_name, column_type FROM information_schema.columns WHER
 func hashTables(ctx context.Context, w *port.World, resource string) string {
 	var all []byte
 	for _, name := range dbconfigNames(w.Host, resource) {
-		settings := parseSettings(port.ReadOrEmpty(w.Host, "/etc/dbconfig-common/"+name+".conf"))
-		if settings["install"] != "true" {
+		settings := shell.Settings(port.ReadOrEmpty(w.Host, "/etc/dbconfig-common/"+name+".conf"))
+		if settings["dbc_install"] != "true" {
 			continue
 		}
 		tables := listTables(ctx, w, settings)
@@ -143,7 +144,7 @@ func hashTables(ctx context.Context, w *port.World, resource string) string {
 
 // listTables returns the tables of the database with the settings s. It returns nil if that is on another host, or does not answer.
 func listTables(ctx context.Context, w *port.World, s map[string]string) []byte {
-	if !slices.Contains([]string{"", "localhost", "127.0.0.1", "::1"}, s["dbserver"]) {
+	if !slices.Contains([]string{"", "localhost", "127.0.0.1", "::1"}, s["dbc_dbserver"]) {
 		return nil
 	}
 	var out host.Output
@@ -152,35 +153,23 @@ func listTables(ctx context.Context, w *port.World, s map[string]string) []byte 
 		c.Dir, c.Timeout = "/", host.QueryTimeout
 		out, err = w.Host.Do(ctx, c)
 	}
-	switch s["dbtype"] {
+	switch s["dbc_dbtype"] {
 	case "pgsql":
 		c := host.Command{Argv: []string{"psql", "-XAtw", "-c", postgresTables}}
 		if c.As, c.Env, err = passwd.RunAs(ctx, w, "postgres"); err == nil {
-			c.Env = append(c.Env, "PGDATABASE="+s["dbname"], "PGPORT="+s["dbport"])
+			c.Env = append(c.Env, "PGDATABASE="+s["dbc_dbname"], "PGPORT="+s["dbc_dbport"])
 			query(c)
 		}
 	case "mysql":
-		args := []string{"--batch", "--database=" + s["dbname"], "--execute=" + mariaTables}
+		args := []string{"--batch", "--database=" + s["dbc_dbname"], "--execute=" + mariaTables}
 		if query(host.Command{Argv: append([]string{"mariadb"}, args...)}); errors.Is(err, exec.ErrNotFound) {
 			query(host.Command{Argv: append([]string{"mysql"}, args...)})
 		}
 	case "sqlite3":
-		query(host.Command{Argv: []string{"sqlite3", "-readonly", path.Join("/", s["basepath"], s["dbname"]), ".schema"}})
+		query(host.Command{Argv: []string{"sqlite3", "-readonly", path.Join("/", s["dbc_basepath"], s["dbc_dbname"]), ".schema"}})
 	}
 	if err != nil {
 		return nil
 	}
 	return out.Stdout
-}
-
-// parseSettings reads lines like dbc_dbname='shop'. The keys of the result lack the prefix.
-func parseSettings(text string) map[string]string {
-	settings := map[string]string{}
-	for line := range strings.Lines(text) {
-		if setting, isSetting := strings.CutPrefix(strings.TrimSpace(line), "dbc_"); isSetting {
-			key, value, _ := strings.Cut(setting, "=")
-			settings[key] = strings.Trim(value, `'"`)
-		}
-	}
-	return settings
 }

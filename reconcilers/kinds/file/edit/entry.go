@@ -95,7 +95,9 @@ const spelledThen = "spelled then"
 // format the value differently, which should not cause a rewrite of the file.
 func entryAsPut(g *scrolls.Glyph, inverse json.RawMessage) *scrolls.Glyph {
 	var receipt struct {
-		Ops []struct{ Raw []byte }
+		Ops []struct {
+			Raw []byte `json:"Raw"`
+		}
 	}
 	if json.Unmarshal(inverse, &receipt) != nil || len(receipt.Ops) == 0 || len(receipt.Ops[0].Raw) == 0 {
 		return g
@@ -252,7 +254,9 @@ func linesGone(content, out []byte) []byte {
 
 // summarizeEntry describes an applied entry and its undo for the plan, like "replaces the value".
 func summarizeEntry(g *scrolls.Glyph, inverse json.RawMessage) Summary {
-	var receipt struct{ Did string }
+	var receipt struct {
+		Did string `json:"Did"`
+	}
 	_ = json.Unmarshal(inverse, &receipt) // on an error, the generic summary below is used
 	args := entryArgumentsOf(g.Attrs)
 	switch isWord := args.word != ""; {

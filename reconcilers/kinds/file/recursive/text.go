@@ -160,7 +160,9 @@ func (Reconciler) ShowFound(rec *state.Record) json.RawMessage {
 
 // TellFound is a part of the port.ResourceType. It returns a text like "the owners and modes of 12 paths".
 func (Reconciler) TellFound(shown json.RawMessage) string {
-	var found struct{ Paths int }
+	var found struct {
+		Paths int `json:"Paths"`
+	}
 	if json.Unmarshal(shown, &found) != nil {
 		return string(shown)
 	}
