@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"os/signal"
 	"path/filepath"
 
 	"golem/commands/command"
@@ -90,10 +92,17 @@ func (e *edit) editUntilValid(ctx context.Context) error {
 			return err
 		}
 		e.ui.PrintError(err)
-		if _, err := e.ui.LineReader(true)(ctx, "Press Enter to correct the text, or Ctrl-C to stop. "); err != nil {
+		if e.awaitEnter(ctx) != nil {
 			return fmt.Errorf("correct %s: %w", e.file.name, context.Canceled)
 		}
 	}
+}
+
+func (e *edit) awaitEnter(ctx context.Context) error {
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt) // golem has left that signal to the editor
+	defer stop()
+	_, err := e.ui.LineReader(true)(ctx, "Press Enter to correct the text, or Ctrl-C to stop. ")
+	return err
 }
 
 func isBlank(text []byte) bool { return len(bytes.TrimSpace(text)) == 0 }

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -75,15 +76,25 @@ func (w *workCopy) read() ([]byte, error) {
 	return text, nil
 }
 
-// edit runs the user's editor on the copy. If ctx is cancelled, it ends the editor.
+// edit runs the user's editor on the copy. If ctx is cancelled, it ends the editor. At a terminal, Ctrl-C belongs to the
+// editor, as in git, and cancels ctx no more.
 func (w *workCopy) edit(ctx context.Context, u *ui.UI) error {
 	editor := cmp.Or(strings.TrimSpace(os.Getenv("VISUAL")), strings.TrimSpace(os.Getenv("EDITOR")), defaultEditor())
-	args := append(append([]string{"-c", "exec " + editor + ` "$@"`, "sh"}, privacyFlags(editor)...), w.path)
+	args := append(append([]string{"-c", "exec " + editor + ` "$@"`, "sh"}, vimFlags(editor)...), w.path)
 	cmd := exec.CommandContext(ctx, "sh", args...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = u.Stdin, u.Stdout, u.Stderr
-	cmd.Env = append(os.Environ(), "TMPDIR="+filepath.Dir(w.path))
+	env, err := vimEnv(filepath.Dir(w.path))
+	if err != nil {
+		return fmt.Errorf("prepare the editor: %w", err)
+	}
+	cmd.Env = append(append(os.Environ(), env...), "TMPDIR="+filepath.Dir(w.path))
 	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(syscall.SIGTERM) }, 2*time.Second
-	err := cmd.Run()
+	if err = cmd.Start(); err == nil {
+		if ui.IsTerminal(u.Stdin) {
+			signal.Ignore(syscall.SIGINT, syscall.SIGQUIT)
+		}
+		err = cmd.Wait()
+	}
 	if ctx.Err() != nil || err == nil {
 		return ctx.Err()
 	}
@@ -95,16 +106,4 @@ func defaultEditor() string {
 		return "editor"
 	}
 	return "vi"
-}
-
-// privacyFlags returns the flags that keep Vim and Neovim from saving text in swap, backup, undo and history files.
-func privacyFlags(editor string) []string {
-	path, err := exec.LookPath(strings.Fields(editor)[0])
-	if err == nil {
-		path, err = filepath.EvalSymlinks(path) // editor and vi are often links
-	}
-	if name, _, _ := strings.Cut(filepath.Base(path), "."); err != nil || (name != "vim" && name != "nvim") {
-		return nil
-	}
-	return []string{"-n", "-i", "NONE", "-c", "set nobackup nowritebackup noundofile"}
 }

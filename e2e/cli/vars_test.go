@@ -246,3 +246,40 @@ age-keygen -y ../bob >>recipients.txt; echo 'b = 1' | age -r $(age-keygen -y ../
 	v.sh("! age -d -i ann " + varsFile)
 	harness.Says(t, v.want(1, "", "rekey", "repo/recipients.txt"), "it is not encrypted")
 }
+
+func TestNoVimKeepsClearTextOnADisk(t *testing.T) {
+	t.Parallel()
+	steady.NeedPrograms(t, "vim")
+	const vimrc = "set viminfo='50,<50 viminfofile=~/history undofile undodir=~ backup backupdir=~ backupskip= directory=~\nnnoremap Q ggyyP:2d<CR>:s/old/new/<CR>:wq<CR>\n"
+	for _, editor := range []string{"vim", "sh wrapper", "vim -N -u home/.vimrc"} {
+		v := newVault(t)
+		v.Write("home/.vimrc", vimrc)
+		v.Write("wrapper", `exec vim "$@"`)
+		v.Write("keys", "Q")
+		cmd := v.command("", "edit", varsFile)
+		cmd.Env = append(cmd.Env, "HOME="+v.Dir+"/home", "VISUAL="+editor+" --not-a-term -s keys")
+		if a := v.Finish(cmd); a.Code != 0 {
+			t.Fatalf("%s: %s", editor, a.Stderr)
+		}
+		v.holds("ann", varsFile, newVars) // by the mapping, so Vim has read the user's vimrc
+		if left := v.sh("ls -A home"); left != ".vimrc\n" {
+			t.Errorf("%s leaves %s", editor, left)
+		}
+	}
+}
+
+func TestCtrlCAtATerminalBelongsToTheEditor(t *testing.T) {
+	t.Parallel()
+	v := newVault(t)
+	const ignoresInterrupt = `grep -q '^SigIgn:.*[2367abef]$' /proc/$PPID/status`
+	cmd := v.command(`trap 'echo got the key' INT; until `+ignoresInterrupt+`; do sleep 0.01; done; sh -c "echo ready; exec sleep 60"; `+editsVars, "edit", varsFile)
+	term := harness.NewTerminal(t, 80)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = term.Tty, term.Tty, term.Tty
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
+	v.Must(cmd.Start())
+	term.Await("ready")
+	term.TypeIn("\x03")
+	term.Await("got the key")
+	v.Ends(cmd, 0, term.Shown)
+	v.holds("ann", varsFile, newVars)
+}
