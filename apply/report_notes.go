@@ -15,6 +15,7 @@ func (e *engine) addClosingNotes() {
 	if !r.Ran() { // such a report is not printed, so the command warns of open questions instead
 		return
 	}
+	r.addHintsOfChanges()
 	failures := r.failureMessages()
 	text := strings.Join(failures, "\n")
 	for _, logged := range r.LoggedErrors {

@@ -8,7 +8,6 @@ import (
 
 	"golem/reconcilers/port"
 	"golem/scrolls"
-	"golem/state"
 )
 
 // A Refusal is the error of a leaf in which a glyph would do a harm. Its texts have no secret.
@@ -109,10 +108,11 @@ func (pl *planner) refuseHarms() error {
 	var refused []error
 	for _, leaf := range pl.plan.Leaves {
 		for _, t := range leaf.Turns {
+			refused = append(refused, pl.refuseRemovals(t)...)
 			for _, g := range t.Set {
 				for _, h := range harmsOf(t, g) {
 					switch r := newRefusal(pl.Scroll, pl.plan.secrets, g, h); {
-					case createsOrChanges(t, g):
+					case t.CreatesOrChanges(g.Key):
 						refused = append(refused, r)
 					case h.Left != "":
 						pl.plan.LeftHarms = append(pl.plan.LeftHarms, r.Harm)
@@ -124,6 +124,16 @@ func (pl *planner) refuseHarms() error {
 	return errors.Join(refused...)
 }
 
+// refuseRemovals returns a Refusal for each harm of a glyph that t removes. Nothing stops a destroy.
+func (pl *planner) refuseRemovals(t *port.Turn) (refused []error) {
+	for _, h := range t.Harms {
+		if g := t.Drop[h.Key]; g != nil && len(pl.allGlyphs) > 0 {
+			refused = append(refused, newRefusal(pl.Scroll, pl.plan.secrets, g, h))
+		}
+	}
+	return refused
+}
+
 // harmsOf returns the harms of g, which is one of the glyphs that t sets.
 func harmsOf(t *port.Turn, g *scrolls.Glyph) []port.Harm {
 	all := harmsInText(g)
@@ -133,11 +143,4 @@ func harmsOf(t *port.Turn, g *scrolls.Glyph) []port.Harm {
 		}
 	}
 	return all
-}
-
-// createsOrChanges reports whether t applies g for the first time, or in a new version.
-func createsOrChanges(t *port.Turn, g *scrolls.Glyph) bool {
-	return t.Step != nil && slices.ContainsFunc(t.Step.Glyphs, func(part state.StepGlyph) bool {
-		return part.Key == g.Key && (part.Op == state.Install || part.Op == state.Replace)
-	})
 }

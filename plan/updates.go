@@ -58,12 +58,12 @@ func sameSensitivity(stored, declared *scrolls.Glyph) bool {
 	return sameArguments && sameEntries && sameMasks
 }
 
-// withoutSourcePaths returns a copy of attrs in which each reference to a local file is reduced to its hash.
+// withoutSourcePaths returns a copy of attrs in which each reference to a local file is reduced to its hash, and whether it is private.
 func withoutSourcePaths(attrs scrolls.Attrs) scrolls.Attrs {
 	c := maps.Clone(attrs)
 	for name, value := range c {
 		if ref, ok := value.(map[string]any); ok && ref["sha256"] != nil {
-			c[name] = ref["sha256"]
+			c[name] = [2]any{ref["sha256"], ref[scrolls.SourceIsClosed] == true || ref[scrolls.SourceHasKey] == true}
 		}
 	}
 	return c

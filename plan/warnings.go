@@ -3,7 +3,6 @@ package plan
 import (
 	"cmp"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 
@@ -150,23 +149,14 @@ func (pl *planner) addTurnWarnings(leaf string, t *port.Turn) {
 	}
 }
 
-// glyphsExposedBy returns the glyphs that t writes. If t makes a file world-readable, it adds all glyphs in that file.
-func glyphsExposedBy(t *port.Turn) []*scrolls.Glyph {
+// glyphsExposedBy returns the glyphs that t writes.
+func glyphsExposedBy(t *port.Turn) (all []*scrolls.Glyph) {
 	if t.Step == nil {
 		return nil
 	}
-	var all []*scrolls.Glyph
 	for _, part := range t.Step.Glyphs {
 		if part.New != nil {
 			all = append(all, part.New)
-		}
-	}
-	was, ok := host.NodeIn(t.Seen)
-	if wasPrivate := ok && was.Type == host.File && !was.WorldReadable(); wasPrivate && t.Step.After != nil {
-		if next, ok := host.NodeIn(t.Leaves); ok && next.WorldReadable() {
-			for _, layer := range t.Step.After.Layers {
-				all = append(all, layer.Glyph)
-			}
 		}
 	}
 	return all
@@ -207,38 +197,12 @@ func (pl *planner) warnOfPrivateFileData(leaf string, g *scrolls.Glyph) {
 func (pl *planner) warnOfExposedAttrs(w Warning, attrs []scrolls.Attr, secret []string, t *port.Turn) {
 	for _, attr := range attrs {
 		id := w.Key + "\x00" + attr.Name
-		if attr.Exposed == "" || !slices.Contains(secret, attr.Name) || pl.warnedAttrs[id] {
+		if attr.Exposed == "" || attr.Exposed == scrolls.InContent || !slices.Contains(secret, attr.Name) || pl.warnedAttrs[id] {
 			continue
 		}
-		where, cure := attr.Exposed, "Keep the secret in a file with mode 0600 instead."
-		if where == scrolls.InContent {
-			if where, cure = pl.describeWorldReadableFile(t), `Give the file a mode like "0600", or keep the secret in another file.`; where == "" {
-				continue
-			}
-		}
 		w.Argument = attr.Name
-		w.Message = validUTF8(fmt.Sprintf("%q is sensitive, but every user of the host can read it in %s. %s", attr.Name, where, cure))
-		if attr.Exposed == scrolls.InContent && t.ModeFrom != "" {
-			w.Message = validUTF8(fmt.Sprintf("%q is sensitive, and the mode of %s is known only once the packages are installed. "+
-				"Declare the file's mode to be sure that not every user can read it.", attr.Name, where))
-		}
+		w.Message = validUTF8(fmt.Sprintf("%q is sensitive, but every user of the host can read it in %s.", attr.Name, attr.Exposed))
 		pl.warnedAttrs[id] = true
 		pl.plan.Warnings = append(pl.plan.Warnings, w)
 	}
-}
-
-// describeWorldReadableFile returns the path and mode of t's file if every user can read it after t, or else "".
-func (pl *planner) describeWorldReadableFile(t *port.Turn) string {
-	if t == nil {
-		return ""
-	}
-	file, ok := host.NodeIn(t.Leaves)
-	if !ok || !file.WorldReadable() || !pl.World.OpenToAll(path.Dir(t.Resource)) {
-		return ""
-	}
-	text := host.Quoted(t.Resource)
-	if file.Mode != host.Any && t.ModeFrom == "" {
-		text += " (mode " + host.ModeText(file.Mode) + ")"
-	}
-	return pl.plan.secrets.Redact(text)
 }

@@ -162,6 +162,12 @@ func (r *glyphReader) hashFileAttr(g *Glyph, attr *hclsyntax.Attribute, spec *At
 	if answer.Found {
 		ref["directory"] = true
 	}
+	if spec.Exposed == InContent && answer.IsOutside {
+		ref[SourceIsClosed] = answer.IsClosed
+	}
+	if spec.Exposed == InContent && answer.HasKey {
+		ref[SourceHasKey] = true
+	}
 	g.Attrs[attr.Name] = ref
 	if g.Files == nil {
 		g.Files = map[string]string{}

@@ -111,10 +111,10 @@ scroll "on" {
 	}
 }
 
-func TestARequiredSensitiveVariableThatIsEmptyGetsAWarning(t *testing.T) {
+func TestASensitiveVariableThatIsEmptyIsRefused(t *testing.T) {
 	environment := func(entry string) func(*Options) { return func(o *Options) { o.Environ = []string{entry} } }
 	required := map[string]string{"main.hcl": `variable "t" { sensitive = true }`}
-	wantMessage(t, required, `Warning…"t", from GOLEM_VAR_t, is empty`, environment("GOLEM_VAR_t="))
+	wantMessage(t, required, `Error…"t", from GOLEM_VAR_t, is empty`, environment("GOLEM_VAR_t="))
 	wantMessage(t, required, "", environment("GOLEM_VAR_t=hunter2"))
 	wantMessage(t, map[string]string{"main.hcl": "variable \"t\" {\nsensitive = true\ndefault = \"\"\n}"}, "", environment("GOLEM_VAR_t="))
 	wantMessage(t, map[string]string{"main.hcl": `variable "t" {}`}, "", environment("GOLEM_VAR_t="))

@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"unicode/utf8"
 
+	"golem/scrolls/mask"
+
 	"github.com/bmatcuk/doublestar/v4"
 )
 
@@ -26,6 +28,9 @@ type DiskQuery struct {
 	Pattern string    `json:"pattern,omitempty"`
 	// Journal is Options.Journal on the machine that answers.
 	Journal string `json:"-"`
+	// AsksMode asks for DiskAnswer.IsClosed. scrollDir is set if the scroll is on the machine that answers.
+	AsksMode  bool `json:"asks_mode,omitempty"`
+	scrollDir string
 }
 
 // A DiskOp is the operation of a DiskQuery.
@@ -51,6 +56,10 @@ type DiskAnswer struct {
 	Files []DiskFile `json:"files,omitempty"`
 	// CRProgram names a hashed file whose #! line ends in a carriage return, relative to the path: "." is the path itself.
 	CRProgram ExactText `json:"cr_program,omitempty"`
+	// IsOutside is set for a file outside the scroll's directories, and IsClosed if not everybody may read that file.
+	IsOutside bool `json:"is_outside,omitempty"`
+	IsClosed  bool `json:"is_closed,omitempty"`
+	HasKey    bool `json:"has_key,omitempty"` // the start of a hashed file has a private key
 }
 
 // A DiskFile is a regular file below the path of a DiskQuery.
@@ -82,9 +91,10 @@ func (e *evaluator) isRemotePath(name string) bool {
 // queryDisk runs a DiskQuery for a path in the scroll, on the machine that has the file.
 func (e *evaluator) queryDisk(op DiskOp, name, pattern string) (DiskAnswer, error) {
 	q := DiskQuery{Op: op, Path: ExactText(e.absPath(name)), Pattern: pattern}
+	q.AsksMode = (op == diskRead || op == diskHash) && e.isOutside(name)
 	switch {
 	case !e.isRemotePath(name):
-		q.Journal = e.opts.Journal
+		q.Journal, q.scrollDir = e.opts.Journal, e.absPath(".")
 		e.budget.isHashing.Store(op == diskHash || op == DiskContent || op == diskFolder)
 		defer e.budget.isHashing.Store(false)
 		if op == diskFolder || op == DiskContent {
@@ -124,6 +134,9 @@ func (q DiskQuery) Answer() (DiskAnswer, error) { return q.answer(func(string) {
 func (q DiskQuery) answer(track func(string)) (a DiskAnswer, err error) {
 	path := string(q.Path)
 	track(path)
+	if q.AsksMode {
+		defer func() { a.IsOutside, a.IsClosed = true, isClosed(path, q.scrollDir) }()
+	}
 	switch q.Op {
 	case diskRead:
 		a.Data, err = readRegularFile(path)
@@ -208,6 +221,7 @@ func hashFile(path string) (a DiskAnswer, err error) {
 		return a, err
 	}
 	hash.Write(buf[:n])
+	a.HasKey = len(mask.PrivateKeys(string(buf[:n]))) > 0
 	if hasCRShebang(string(buf[:min(n, maxShebang)])) {
 		a.CRProgram = "."
 	}

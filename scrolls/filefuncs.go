@@ -23,20 +23,24 @@ import (
 func (e *evaluator) functions() map[string]function.Function {
 	all := funcs.Pure()
 	fileFunc := func(encode func([]byte) (string, error)) function.Function {
-		return funcs.OfString("path", func(name string) (string, error) {
-			data, err := e.readFile(name)
+		return funcs.WithReturnType(cty.String, funcs.StringParams("path"), func(args []cty.Value) (cty.Value, error) {
+			name := args[0].AsString()
+			data, marks, err := e.readFile(name)
 			if err != nil {
-				return "", err
+				return cty.NilVal, function.NewArgError(0, err)
 			}
 			out, err := encode(data)
 			if err != nil {
-				return "", fmt.Errorf("cannot use %q: %w", name, err)
+				return cty.NilVal, function.NewArgErrorf(0, "cannot use %q: %w", name, err)
 			}
-			return out, nil
+			return cty.StringVal(out).WithMarks(marks), nil
 		})
 	}
 	sum := func(fn func([]byte) []byte, encode func([]byte) string) function.Function {
-		return fileFunc(func(data []byte) (string, error) { return encode(fn(data)), nil })
+		return funcs.OfString("path", func(name string) (string, error) {
+			data, _, err := e.readFile(name) // a hash shows nothing of the file
+			return encode(fn(data)), err
+		})
 	}
 	all["file"] = fileFunc(utf8Text)
 	all["filebase64"] = fileFunc(func(data []byte) (string, error) { return base64.StdEncoding.EncodeToString(data), nil })
@@ -64,13 +68,17 @@ func utf8Text(data []byte) (string, error) {
 	return string(data), nil
 }
 
-func (e *evaluator) readFile(name string) ([]byte, error) {
+// readFile returns a file's contents, and the marks for their value.
+func (e *evaluator) readFile(name string) (data []byte, marks cty.ValueMarks, err error) {
 	answer, err := e.queryDisk(diskRead, name, "")
 	if err != nil {
-		return nil, fmt.Errorf("cannot read %q: %w", name, err)
+		return nil, nil, fmt.Errorf("cannot read %q: %w", name, err)
 	}
 	e.files.digest.add("file", e.digestName(name), answer.Data)
-	return answer.Data, nil
+	if answer.IsClosed {
+		marks = cty.NewValueMarks(withheldMark{})
+	}
+	return answer.Data, marks, nil
 }
 
 func (e *evaluator) fileExistsFunc() function.Function {

@@ -16,14 +16,7 @@ func (e *evaluator) isBeyondPreview(name string) bool {
 	if err != nil {
 		return false // reading the file reports the error
 	}
-	var dirs []string
-	for module := e.module; module != nil; module = module.parent {
-		dirs = append(dirs, module.dir)
-	}
-	if inv := e.opts.Inventory; inv != nil {
-		dirs = append(dirs, filepath.Dir(inv.Path))
-	}
-	if slices.ContainsFunc(dirs, func(dir string) bool { return isInSourceTree(file, dir) }) {
+	if slices.ContainsFunc(e.ownDirs(), func(dir string) bool { return isInSourceTree(file, dir) }) {
 		return false
 	}
 	if note := "A file outside the scroll's directory is an unknown value here."; !slices.Contains(e.opts.Preview.Notes, note) {

@@ -24,6 +24,8 @@ import (
 // sourceFiles finds, reads and parses the files of a load. It remembers each file for snippets, for the scroll's digest,
 // and for Scroll.InputsAmong.
 type sourceFiles struct {
+	links map[string]bool // the answers of hasLinkIn
+
 	opts   *Options
 	log    *problemLog
 	budget *budget

@@ -19,7 +19,7 @@ func (e *evaluator) templateFuncs(all map[string]function.Function) (file, text 
 	vars := function.Parameter{Name: "vars", Type: cty.DynamicPseudoType, AllowMarked: true, AllowUnknown: e.opts.Validating, AllowDynamicType: e.opts.Validating}
 	file = funcs.WithReturnType(cty.String, append(funcs.StringParams("path"), vars), func(args []cty.Value) (cty.Value, error) {
 		name := args[0].AsString()
-		data, err := e.readFile(name)
+		data, marks, err := e.readFile(name)
 		if err != nil {
 			return cty.NilVal, function.NewArgError(0, err)
 		}
@@ -27,7 +27,7 @@ func (e *evaluator) templateFuncs(all map[string]function.Function) (file, text 
 		if err != nil {
 			return cty.NilVal, function.NewArgErrorf(0, "cannot use %q: %w", name, err)
 		}
-		return e.renderTemplate(text, name, args[1], inner)
+		return e.renderTemplate(text, name, args[1].WithMarks(marks), inner)
 	})
 	text = funcs.WithReturnType(cty.String, append(funcs.StringParams("template"), vars), func(args []cty.Value) (cty.Value, error) {
 		return e.renderTemplate(args[0].AsString(), inlineTemplate, args[1], inner)

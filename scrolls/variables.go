@@ -103,7 +103,7 @@ func (r *variableReader) assignVariables(order []*variable, values map[string]*v
 			value = r.previewVariable(v, value)
 		}
 		if v.secret {
-			r.warnIfEmpty(v, values[v.name], value)
+			r.refuseEmpty(v, values[v.name])
 			value = r.exprs.secrets.declare(value.Mark(sensitive))
 			delete(r.exprs.module.definitions, "var."+v.name) // the whole value is sensitive, so it must not be masked in parts
 			if r.opts.NoteSensitive != nil {
@@ -122,13 +122,21 @@ func (r *variableReader) assignVariables(order []*variable, values map[string]*v
 	r.runValidations(false)
 }
 
-// warnIfEmpty warns if a required sensitive variable of the root is given as the empty string, which no plan would show.
-func (r *variableReader) warnIfEmpty(v *variable, input *variableInput, value cty.Value) {
-	isRequired := v.call == nil && v.block.Body.Attributes["default"] == nil
-	if value, _ = value.Unmark(); isRequired && input != nil && value.RawEquals(cty.StringVal("")) {
-		r.log.warn("Sensitive variable is empty", fmt.Sprintf(
-			`The sensitive variable %q, from %s, is empty. Give it a value or, if it may be empty, write default = "".`, v.name, input.source), v.block.DefRange())
+// refuseEmpty refuses an empty text from the environment or --var for a sensitive variable, unless that is its default. A CI
+// system passes a missing secret like this, and no plan would show it. An undo needs only the scroll's name, with AllowUnset.
+func (r *variableReader) refuseEmpty(v *variable, input *variableInput) {
+	isEmptyText := input != nil && input.expr == nil && input.value == cty.NilVal && input.text == ""
+	if !isEmptyText || !v.isLiteral || r.opts.AllowUnset {
+		return
 	}
+	if attr := v.block.Body.Attributes["default"]; attr != nil {
+		if value, _ := attr.Expr.Value(nil); value.RawEquals(cty.StringVal("")) { // a default that is no constant is not empty
+			return
+		}
+	}
+	r.log.fail("Sensitive variable is empty", fmt.Sprintf(
+		"The sensitive variable %q, from %s, is empty, so golem would set an empty secret. Give it a value, unless it may be empty.\n\n"+
+			"Write this in its block, to allow that:\n  default = \"\"", v.name, input.source), v.block.DefRange())
 }
 
 var variableArguments = []string{"type", "default", "description", "sensitive", "nullable", "strict"}

@@ -8,7 +8,7 @@ import (
 )
 
 // withheldMark is the cty mark on a value from a file that is not world-readable. golem hides it like a sensitive
-// value. The user did not ask for that, so the mark never causes an error or a change on the host.
+// value. The user did not ask for that, so the mark causes no error of the load. A file that gets the value is private.
 type withheldMark struct{}
 
 func isOnlyWithheld(marks cty.ValueMarks) bool {

@@ -44,22 +44,6 @@ func verbosePlan(t *testing.T, p *plan.Plan) string {
 	return b.String()
 }
 
-func TestAWarningOfAnOpenFileSaysThatAPackageMayDecideItsMode(t *testing.T) {
-	h := applytest.AptHost(t, []*fake.Package{applytest.Pkg("app", "1.0")})
-	edit := applytest.Glyph("region", scrolls.Attrs{"path": "/etc/app/app.conf", "name": "login", "content": "hunter2\n"})
-	open := applytest.Glyph("file", scrolls.Attrs{"path": "/etc/app/open", "content": "hunter2", "mode": "0644"})
-	other := applytest.FileGlyph("/etc/other", "hunter2")
-	for _, g := range []*scrolls.Glyph{edit, open, other} {
-		g.Secret = []string{"content"}
-	}
-	p, _, err := h.Planned(applytest.Once(applytest.Glyph("apt", scrolls.Attrs{"name": "app"}), edit, open, other), "run")
-	if err != nil {
-		t.Fatal(err)
-	}
-	applytest.Says(t, applytest.PlanText(t, p), "the mode of /etc/app/app.conf is known only once the packages are installed.",
-		"/etc/app/open (mode 0644). Give", "/etc/other (mode 0644). Give")
-}
-
 // The package may bring the file with that mode, and then the run only records it.
 func TestThePlanPromisesNoChangeOfModeToAnEditedFileThatAPackageMayBring(t *testing.T) {
 	h := applytest.AptHost(t, []*fake.Package{applytest.Pkg("app", "1.0")})

@@ -125,11 +125,14 @@ func FindTarget(h HistoryReader, lineage string, back Back, interrupted bool) (*
 }
 
 // isNeededForRollback reports whether a step records facts that revisions lack: that a unit was running, that a glyph
-// was renamed, which files a command or package changed, an account's earlier state, or the commit or version that a
+// was renamed, which files a command or package changed, an account's earlier state, a private file's mode, or the commit or version that a
 // glyph resolved to.
 func isNeededForRollback(s *state.Step) bool {
 	guides := func(l state.Layer) bool {
-		kind := port.KindOf(l.Glyph.Kind)
+		kind, needsSteps := port.KindOf(l.Glyph.Kind), port.TypeOf(s.Sort).Undoing.NeedsSteps
+		if needsSteps != nil && needsSteps(l.Glyph) {
+			return true
+		}
 		return kind != nil && (kind.Renames || kind.Floats)
 	}
 	alwaysGuides := slices.Contains([]string{port.UnitSort, port.UserUnitSort, port.LingerSort, port.PackageSort, port.UserSort, port.GroupSort}, s.Sort)
@@ -285,6 +288,20 @@ func (r List) isFullRollback(rev *state.Revision) (bool, error) {
 	}
 	keepsSource, err := r.keepsNewerSource(rev)
 	return !keepsSource, err
+}
+
+// UseAppliedMarks gives the target's glyphs the secrets that a later run has marked without a change, and so without a revision.
+func (t *Target) UseAppliedMarks(applied []state.Applied) {
+	byKey := make(map[scrolls.Key]*scrolls.Glyph, len(applied))
+	for i := range applied {
+		byKey[applied[i].Key] = applied[i].Glyph
+	}
+	for _, g := range t.Scroll.Glyphs() {
+		if now := byKey[g.Key]; now != nil && now.Shares == nil && port.FormOf(g).SameContent(g, now) {
+			g.Attrs, g.Secret, g.Withheld = now.Attrs, now.Secret, now.Withheld
+			g.SecretParts, g.SecretPieces, g.SecretEntries, g.Masked = now.SecretParts, now.SecretPieces, now.SecretEntries, now.Masked
+		}
+	}
 }
 
 // reverseRenames sets moved_from on the glyphs that were renamed after the target revision, so that the rollback

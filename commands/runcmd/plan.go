@@ -307,6 +307,7 @@ func (pl *planner) planCurrentRevision(ctx context.Context, g goal, journal *sta
 			return nil, err
 		}
 		current.scroll = t.Scroll
+		t.UseAppliedMarks(snap.Applied)
 		paceGCForScroll(t.Scroll)
 	} else if g.scroll == nil {
 		return nil, command.NeverAppliedError("plan", g.lineage, snap)

@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -78,6 +79,9 @@ func TestAPruneOfSecretsLeavesOnlyThoseInUseAndTheUndoExact(t *testing.T) {
 			h.Write("tree/etc/shared", "original-line\na=original\n")
 			h.Write("tree/etc/app.json", `{"auth": {"password": "original"}}`)
 			h.Write("tree/etc/token", "original")
+			for _, name := range []string{"shared", "app.json", "token"} {
+				h.Must(os.Chmod(h.Tree+"/etc/"+name, 0o640))
+			}
 			found := h.Print()
 			for range 2 {
 				for range 1 + h.random.IntN(3) {

@@ -99,6 +99,6 @@ directory "home" {
   for_each = toset([data.file.names.content])
   path     = "/srv/${each.key}"
 }`)
-	reviewAndApply(t, s, "not everybody may read the file", "every user of the host can read it in /etc/app", "directory:/srv/alice", "part of the key")
+	reviewAndApply(t, s, "not everybody may read the file", "mode 0600, for its secret", "directory:/srv/alice", "part of the key")
 	harness.Hides(t, "zq81+top", s.Run(t, 0, "destroy", "--auto-approve").Stdout)
 }

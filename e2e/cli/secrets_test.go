@@ -31,6 +31,8 @@ locals {
 scroll "plain" {
   file "/etc/token" { content = "${var.password}\n" }
   file "/etc/template" { content = templatefile("t.tftpl", { p = var.password }) }
+  file "/etc/shared" { mode = "0644" }
+  file "/etc/app.json" { mode = "0644" }
   link "/etc/linked" { target = "/srv/${var.password}" }
   file "/etc/hashed" { content = sha256(var.password) }
   file "user" {

@@ -51,11 +51,26 @@ func TestReleasedTreesStay(t *testing.T) {
 			b.Must(os.RemoveAll(b.Tree))
 			b.Must(unpack(archive, b.Dir))
 			for _, released := range releasedAnswers(b) {
+				reopen := closeOpenSecret(b, released)
 				released.compare(t, released.ask(b, golem))
+				reopen()
 			}
 			b.Same("after all was undone", strings.Split(strings.TrimSpace(b.Read("found")), "\n"))
 		})
 	}
+}
+
+// closeOpenSecret lets a released command change the secret that the scroll "web" keeps in an open file, which today's golem refuses.
+func closeOpenSecret(b *harness.Box, r releasedAnswer) (reopen func()) {
+	file := b.Tree + "/etc/app/new.json"
+	if !slices.Contains(r.Args, "version=3") || !slices.Contains(r.Args, "scrolls/web") {
+		return func() {}
+	}
+	if r.Exit == 2 {
+		harness.Says(b.T, b.Want(1, r.Args...).Stderr, "entry:/etc/app/new.json:auth.token: every user could read the secret")
+	}
+	b.Must(os.Chmod(file, 0o640))
+	return func() { b.Must(os.Chmod(file, 0o644)) }
 }
 
 // A releasedAnswer is what golem said to one command.

@@ -39,7 +39,7 @@ func TestDriftHasNoDiffOfAFileThatTheScrollMakesSecret(t *testing.T) {
 	h := newTree(t)
 	h.apply(file("/x", "1"))
 	h.write("/x", "a new password")
-	drift := plan.CompareDrift(h.plan(file("/x", "1")), h.plan(block("file", "/x", secretContent)))
+	drift := plan.CompareDrift(h.plan(file("/x", "1")), h.plan(block("file", "/x", secretContent, `mode = "0644"`)))
 	var text strings.Builder
 	h.must(drift.JSON(&text))
 	fmt.Fprint(&text, printed(t, plan.Style{Verbose: true}, drift.Text))

@@ -17,12 +17,15 @@ func entry(format, key, value string) string {
 	return block("entry", key, `path = "/conf"`, fmt.Sprintf("format = %q\nkey = %q\nvalue = %s", format, key, value))
 }
 
+// openConf allows a secret in /conf, although everybody may read that file.
+const openConf = "file \"/conf\" { mode = \"0644\" }\n"
+
 func (h tree) planText(scroll string) string { return printed(h.T, plan.Style{}, h.plan(scroll).Text) }
 
 func TestAnEntryShowsItsChangeBesideASecret(t *testing.T) {
 	h := newTree(t)
 	h.write("/conf", "policy theirs\n")
-	secret := entry("keyword", "pass", `sensitive("hunter2")`)
+	secret := openConf + entry("keyword", "pass", `sensitive("hunter2")`)
 	first := secret + entry("keyword", "policy", `"lru"`) + entry("keyword", "port", "1")
 	says(t, h.planText(first), "-(the value on the host is hidden) +policy lru", "add +port 1")
 	h.apply(first)
@@ -81,7 +84,7 @@ func TestLawAnEntrysDiffShowsNoSensitiveOrForeignValue(t *testing.T) {
 		"env": "a=hunterA # hunterC\nb=hunterB", "keyword": "a hunterA\nb hunterB\nc hunterC",
 	}
 	for format, original := range originals {
-		for mode, neighbour := range map[os.FileMode]string{0o644: entry(format, "b", `sensitive("hunter2")`), 0o640: ""} {
+		for mode, neighbour := range map[os.FileMode]string{0o644: openConf + entry(format, "b", `sensitive("hunter2")`), 0o640: ""} {
 			t.Run(fmt.Sprintf("%s %o", format, mode), func(t *testing.T) {
 				h := newTree(t)
 				h.write("/conf", original+"\n")

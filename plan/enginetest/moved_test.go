@@ -69,7 +69,7 @@ func TestAnOpenLineIsShownInAFileThatHasASecret(t *testing.T) {
 	h := newBootedTree(t)
 	h.write("/f", "maxmemory 64mb\nprivate neighbour\n")
 	scroll := func(size string) string {
-		return block("line", "password", `path = "/f"`, `match = "^requirepass"`, `line = sensitive("requirepass hunter-22")`) +
+		return block("file", "/f", `mode = "0644"`) + block("line", "password", `path = "/f"`, `match = "^requirepass"`, `line = sensitive("requirepass hunter-22")`) +
 			block("line", "memory", `path = "/f"`, `match = "^maxmemory"`, `line = "maxmemory `+size+`"`)
 	}
 	first := h.planText(scroll("128mb"))

@@ -72,18 +72,8 @@ func TestSensitiveDataIsHiddenInThePlanAndInMessages(t *testing.T) {
 }
 
 func TestAPlanWarnsOfASecretThatEveryUserCanRead(t *testing.T) {
-	line := block("line", "l", `path = "/x"`, `match = "^pw"`, secretLine)
-	closed, open := block("file", "/x", secretContent, `mode = "0600"`), block("file", "/x", secretContent, `mode = "0644"`)
 	run := block("command", "c", `run = ["put", "/c", sensitive("`+password+`")]`)
 	for _, c := range []struct{ rule, was, is, want string }{
-		{"an open file", "", open, "content"},
-		{"a closed file", "", closed, ""},
-		{"a file that is opened later", closed, open, "content"},
-		{"a file that does not change", open, open, ""},
-		{"an open file without a secret", "", file("/x", "1", `mode = "0644"`), ""},
-		{"an open file in a closed directory", "", block("directory", "/d", `mode = "0700"`) + strings.Replace(open, "/x", "/d/x", 1), ""},
-		{"a line in an open file", "", file("/x", "1\n", `mode = "0644"`) + line, "line"},
-		{"a line whose file is opened", file("/x", "1\n", `mode = "0600"`) + line, file("/x", "1\n", `mode = "0644"`) + line, "line"},
 		{"the arguments of a command", "", run, "run"},
 	} {
 		t.Run(c.rule, func(t *testing.T) {

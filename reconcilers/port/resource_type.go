@@ -129,6 +129,8 @@ type Undoing struct {
 	ReadHalted func(ctx context.Context, w *World, r *Reading) error
 	// Stays describes the effects that remain after Undo; "" for none. whole is true if the step had finished.
 	Stays func(s *state.Step, whole bool) string
+	// NeedsSteps reports whether a rollback to g depends on the steps since, like Kind.Floats.
+	NeedsSteps func(g *scrolls.Glyph) bool
 	// AfterReboot undoes the effects of a boot on an interrupted change, like the mount of a new line in /etc/fstab. A recovery
 	// calls it after undoing each step, of any type. It must be safe to call twice.
 	AfterReboot func(ctx context.Context, w *World, store Store, s *state.Step) error

@@ -105,7 +105,7 @@ type Turn struct {
 	// Upgrade has the plan's details for `golem upgrade`. It is nil for all other turns.
 	Upgrade *Upgrade
 
-	// Harms are the reasons to refuse a glyph in Set. Turn or Prepare adds them, whatever the run does with the glyph.
+	// Harms are the reasons to refuse a glyph in Set, or the removal of one in Drop. Turn or Prepare adds them, whatever the run does with the glyph.
 	Harms []Harm
 	// Warnings are shown in the plan if the host or the journal changes. A warning with Standing set is always shown.
 	Warnings []Warning
@@ -116,9 +116,8 @@ type Turn struct {
 	// Marked means that the journal does not know the resource, but a marker on the host shows that golem made or changed it.
 	Marked bool
 
-	// ModeFrom names the packages of this run that may install the file first, and so decide its mode.
-	// It is "" if the plan knows the mode.
-	ModeFrom string
+	// HintIfFailure is advice for a failure of a unit, a check or a command that this change may have caused.
+	HintIfFailure string
 
 	// Work holds the reconciler's private data.
 	Work any
@@ -160,6 +159,13 @@ func (t *Turn) ByProduct() bool { return len(t.Set) == 0 && len(t.Drop) == 0 }
 
 // Removes reports whether t does nothing but undo glyphs that were removed from the scroll.
 func (t *Turn) Removes() bool { return len(t.Set) == 0 && len(t.Drop) > 0 && !t.Leave && !t.Retires }
+
+// CreatesOrChanges reports whether t applies a glyph for the first time, or in a new version.
+func (t *Turn) CreatesOrChanges(key scrolls.Key) bool {
+	return t.Step != nil && slices.ContainsFunc(t.Step.Glyphs, func(part state.StepGlyph) bool {
+		return part.Key == key && (part.Op == state.Install || part.Op == state.Replace)
+	})
+}
 
 // ReleaseMemory drops the file states of a path's applied change, because t stays in memory until the run ends.
 // An undo needs only t.Step.

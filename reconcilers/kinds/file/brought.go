@@ -17,9 +17,6 @@ func describeInstallers(w *port.World, t *port.Turn) {
 	if w.Applying || t.Replacement == nil || t.Replacement.From.Type != host.Absent {
 		return
 	}
-	if !slices.ContainsFunc(t.Set, hasMode) {
-		t.ModeFrom = port.PackagesThatMayBring(w, t.Resource, !slices.ContainsFunc(t.Set, edits))
-	}
 	for _, g := range t.Set {
 		if edits(g) && !edit.OnlyRemoves(g) {
 			continue // skip the search below: a file may have thousands of edits
@@ -35,7 +32,7 @@ func describeInstallers(w *port.World, t *port.Turn) {
 		if hasMode(g) || c == nil {
 			continue
 		}
-		usual := map[*port.Kind]int{&FileKind: host.DefaultFileMode, &DirectoryKind: host.DefaultDirMode}[kindOf(g)]
+		usual := map[*port.Kind]int{&FileKind: usualMode(t.Set), &DirectoryKind: host.DefaultDirMode}[kindOf(g)]
 		if who := port.PackagesThatMayBring(w, t.Resource, true); who != "" && usual != 0 {
 			addGuess(c, fmt.Sprintf("mode %04o, or as %s brings it", usual, who))
 		}

@@ -66,6 +66,7 @@ func (b *builder) makeBase() error {
 		if err != nil {
 			return err
 		}
+		want = b.setUsualMode(want, was)
 		if want.Type != host.Link && want.GID == host.Any {
 			want.GID = newGroup(b.w, b.Request)
 		}
@@ -272,10 +273,10 @@ func (b *builder) dropForeignEdits() {
 	}
 }
 
-// newFile returns the empty file that edits start from if the path is missing: mode 0644, owned by golem's own user.
-func (r *request) newFile() host.Node {
+// newFile returns the empty file that edits start from if the path is missing, owned by golem's own user.
+func (b *builder) newFile() host.Node {
 	n := host.FileNode(nil)
-	n.Mode, n.UID, n.GID = host.DefaultFileMode, r.w.Host.UID, newGroup(r.w, r.Request)
+	n.Mode, n.UID, n.GID = b.modeOfOwnFile(), b.w.Host.UID, newGroup(b.w, b.Request)
 	return n
 }
 

@@ -28,6 +28,7 @@
 //
 //   - file.go, directory.go and link.go define the kinds, and args.go reads their arguments. locate.go resolves each
 //     glyph's real path, and conflicts.go and ranges.go find glyphs that contradict each other.
+//   - private.go has the mode of a file with a secret, and exposure.go refuses a secret that every user could read.
 //   - surface.go decodes a record, and stack.go finds the layers after a change. moved.go moves the record when its file moves.
 //     absent_parent.go handles a directory at the path of an absent file.
 //   - prepare.go finds missing parents, and obstacles that would make the change fail halfway.

@@ -19,8 +19,6 @@ var FileKind = port.Kind{
 	Sort: port.PathSort, Traced: true, Kind: fileWords, Form: formOfFile, Renders: renderFile,
 	Base:   &port.Base{Type: host.File, Make: makeFileNode},
 	Hidden: contentAttrs,
-	// A secret in the source's path or URL is not exposed on the host, because only the content is written to the file.
-	Shields: func(g *scrolls.Glyph, attr string) bool { return attr == "source" && !argumentsOf(g.Attrs).sensitive },
 }
 
 var fileWords = scrolls.Kind{
@@ -41,7 +39,7 @@ var fileWords = scrolls.Kind{
 			Doc: "A file with the content: a local one, relative to the scroll's directory, or an https or http URL. A URL also needs `sha256`.",
 		},
 		{Name: "sha256", Type: cty.String, Default: "none; required with a URL", Doc: "The SHA-256 of the source, in hex."},
-		place.WithDefault(place.ModeAttr, "unchanged; `0644` for a new file"),
+		place.WithDefault(place.ModeAttr, "unchanged; `0644` for a new file, or `0600` [with a secret](../reference/secret-rules.md#the-mode-of-a-file-with-a-secret)"),
 		place.WithDefault(place.OwnerAttr, "unchanged; golem's own user for a new file"),
 		place.WithDefault(place.GroupAttr, "unchanged; for a new file golem's own group, or that of a setgid directory"),
 		{
@@ -200,6 +198,8 @@ func renderFile(g *scrolls.Glyph) map[string]host.Node {
 	}
 	if mode, ok := place.ModeOf(g.Attrs); ok {
 		n.Mode = mode
+	} else if isPrivateGlyph(g) {
+		n.Mode = usualMode([]*scrolls.Glyph{g})
 	}
 	return map[string]host.Node{pathOf(g.Attrs): n}
 }

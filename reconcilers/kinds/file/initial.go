@@ -52,7 +52,7 @@ func (b *builder) keepContent() error {
 // wantContent sets b.want.final to a file with the given content, and the mode and owner that apply if none are declared.
 // The second argument is the glyph that managed the whole file until now, or nil.
 func (b *builder) wantContent(content host.Node, was *scrolls.Glyph) (err error) {
-	b.want.final, err = place.WithMetadata(b.w, content, &scrolls.Glyph{}, was, b.seen.original, b.seen.current, host.DefaultFileMode)
+	b.want.final, err = place.WithMetadata(b.w, content, &scrolls.Glyph{}, was, b.seen.original, b.seen.current, b.newMode())
 	if err != nil {
 		return err
 	}

@@ -27,6 +27,10 @@ func (s Reconciler) Prepare(ctx context.Context, w *port.World, t *port.Turn) er
 	if err := requireValidators(w, t); err != nil {
 		return err
 	}
+	if err := refuseExposure(w, t); err != nil {
+		return err
+	}
+	describeUsualMode(t)
 	if dist := distOf(t); dist != nil {
 		w.SetPlanned(dist.Path, dist.To)
 	}

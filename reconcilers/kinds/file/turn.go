@@ -81,6 +81,7 @@ func workOut(ctx context.Context, w *port.World, r port.Request, glance bool) (*
 	if isSame && holds(t.seen) {
 		t.noops()
 		t.recordUnchanged()
+		t.Harms = exposures(w, t.Turn, &t.seen.current, &t.seen.current, t.glyphs())
 		return t.Turn, nil
 	}
 	if glance {

@@ -13,7 +13,7 @@ func Type() *port.ResourceType {
 		Verify:     r.Verify,
 		Batches:    port.Batches{Batch: r.Batch},
 		ByProducts: port.ByProducts{Rank: r.Rank, TellByProduct: r.TellByProduct, Sweep: r.Sweep, There: r.There},
-		Undoing:    port.Undoing{Stays: r.Stays},
+		Undoing:    port.Undoing{Stays: r.Stays, NeedsSteps: isPrivateGlyph},
 		Found:      port.Found{ShowFound: r.ShowFound, TellFound: r.TellFound},
 		Adoption:   port.Adoption{Adopt: r.Adopt},
 	}

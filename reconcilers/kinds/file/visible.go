@@ -2,7 +2,6 @@ package file
 
 import (
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -46,7 +45,7 @@ func (r *redactor) lineFilter() *listing.Filter {
 	now, unedited, want := r.seen.current.Data, r.withLoadedContent(r.want.withoutEdits).Data, r.want.final.Data
 	writesOwnText := r.writesOnlyOwnText()
 	mayHaveHostLines := r.seen.current.Type != host.Absent || !writesOwnText
-	isProtected := mayHaveHostLines && listing.IsProtected(r.w, r.Resource, r.seen.current, r.want.final)
+	isProtected := mayHaveHostLines && (r.hasClosedSource() || listing.IsProtected(r.w, r.Resource, r.seen.current, r.want.final))
 	r.filter = listing.NewFilter(isProtected, now, unedited, want)
 	if !isProtected {
 		return r.filter
@@ -55,7 +54,8 @@ func (r *redactor) lineFilter() *listing.Filter {
 		r.filter.Allow(unedited)
 		r.filter.Allow(want)
 	}
-	if r.seen.isAsDeclaredWhole() || !listing.IsProtected(r.w, r.Resource, r.seen.current) {
+	wasCopy := slices.ContainsFunc(glyphsIn(r.recorded.record), copiesPrivateFile)
+	if !wasCopy && (r.seen.isAsDeclaredWhole() || !listing.IsProtected(r.w, r.Resource, r.seen.current)) {
 		r.filter.Allow(now)
 	}
 	if old := r.recorded.base; old != nil {
@@ -82,23 +82,21 @@ func (r *redactor) writesOnlyOwnText() bool {
 	return isCreatedByEdits || (r.want.writesInitial && !copiesPrivateFile(r.part.Glyph))
 }
 
-// copiesPrivateFile reports whether a glyph's source is the absolute path of a file that others may not read. Such a
-// file is the host's, and no part of the scroll.
-func copiesPrivateFile(g *scrolls.Glyph) bool {
-	source := port.Str(port.Object(g.Attrs, "source"), "path")
-	if !filepath.IsAbs(source) {
-		return false
-	}
-	const othersMayRead, othersMayEnter = 0o004, 0o001
-	isClosed := func(dir string) bool { return lacksPermission(dir, othersMayEnter) }
-	resolved, err := filepath.EvalSymlinks(source) // a source is read from this machine, even with --root
-	return err != nil || lacksPermission(resolved, othersMayRead) || slices.ContainsFunc(host.Ancestors(resolved), isClosed)
+// hasClosedSource reports whether the file's content is, or was, a copy of a file that others may not read.
+func (r *redactor) hasClosedSource() bool {
+	return slices.ContainsFunc([]*state.Layer{r.recorded.base, r.base, r.recorded.part, r.part}, func(l *state.Layer) bool {
+		return l != nil && port.Object(l.Glyph.Attrs, "source")[scrolls.SourceIsClosed] == true
+	})
 }
 
-// lacksPermission reports whether the mode of a path on this machine lacks a bit, or cannot be read.
-func lacksPermission(path string, bit os.FileMode) bool {
-	info, err := os.Stat(path)
-	return err != nil || info.Mode()&bit == 0
+// copiesPrivateFile reports whether a glyph's source is a file outside the scroll that others may not read. For a glyph that an
+// older golem stored, any absolute path counts.
+func copiesPrivateFile(g *scrolls.Glyph) bool {
+	source := port.Object(g.Attrs, "source")
+	if isClosed, isKnown := source[scrolls.SourceIsClosed].(bool); isKnown {
+		return isClosed
+	}
+	return g.At.Filename == "" && filepath.IsAbs(port.Str(source, "path"))
 }
 
 // allowEdit lets the filter show the lines that an edit declares. It ignores other glyphs.
