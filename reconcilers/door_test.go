@@ -57,6 +57,7 @@ var pastTheDoor = []struct{ where, names, why string }{
 	{"kinds/user kinds/debconf/database.go kit/ownfile kinds/file", "Known", "the step has the text, or the lines that change"},
 	{"kinds/archive/reconciler.go", "Known", "the journal has the archive"},
 	{"kinds/user/enact.go kinds/user/linger.go port/store.go", "PutFiles Known", "only empty files are called known"},
+	{"kinds/command/created_file.go", "PutFiles", "the file was saved before the command that has just made it anew"},
 	{"kinds/apt", "PutFiles", "a package ships the file, by dpkg's sum"},
 	{"kinds/dnf/files.go", "PutFiles host.Remove", "edited files are backed up before the transaction; empty directories"},
 	{"undo/changeset/put.go", "Known", "a pack, a tree or a log of the journal has the file; the step that is undone wrote it; a lock"},

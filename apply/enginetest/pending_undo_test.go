@@ -23,7 +23,7 @@ func TestACommandThatRunsAgainReplacesItsFailedUndo(t *testing.T) {
 				t.Fatalf("%d undos are pending: %v", n, err)
 			}
 		}
-		report := h.MustApply(t, applytest.Once(applytest.Command("setup", "run", "put /etc/x new", "undo", "take /etc/x")))
+		report := h.MustApply(t, applytest.Once(applytest.Command("setup", "run", "put /etc/x new", "undo", "take /etc/x", "on_change", "replace")))
 		applytest.Says(t, applytest.PlanText(t, report.Plan), "an apply gives it up")
 		applytest.Says(t, applytest.ReportText(t, report), "the undo of its earlier run failed")
 		h.Content(t, "/etc/x", "new")
@@ -107,7 +107,10 @@ func TestAnyVersionOfACommandAppliesAfterAFailedUndo(t *testing.T) {
 	for _, c := range []struct{ other, next string }{{"old", "old"}, {"new", "old"}, {"new", "mended"}} {
 		h := applytest.NewProgramHost(t)
 		scroll := func(other, run, undo string) *scrolls.Scroll {
-			return applytest.Once(applytest.Command("other", "run", "put /y "+other, "undo", "take /y"), applytest.Command("setup", "run", run, "undo", undo))
+			return applytest.Once(
+				applytest.Command("other", "run", "put /y "+other, "undo", "take /y", "on_change", "replace"),
+				applytest.Command("setup", "run", run, "undo", undo, "on_change", "replace"),
+			)
 		}
 		h.MustApply(t, scroll("old", "put /x old", "take /x"))
 		leavePending(t, h, apply.Options{Lineage: "run", Scroll: scroll(c.other, "half /x half", "fail typo")})

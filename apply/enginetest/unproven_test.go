@@ -20,7 +20,7 @@ func cutRelease(content string, unitAttrs ...any) []*scrolls.Leaf {
 	newDir := applytest.FileGlyph("/srv/"+healthy(content)+"/new/file", "x")
 	return []*scrolls.Leaf{
 		writer("old", "a", healthy(content)), writer("app", "a", content), writer("new", "a", healthy(content), newDir),
-		withoutJitter(applytest.LeafOf("job", applytest.Glyph("command", scrolls.Attrs{"name": "job", "run": []any{"probe", "job" + healthy(content)}, "undo": []any{"probe", "undo"}}))),
+		withoutJitter(applytest.LeafOf("job", applytest.Glyph("command", scrolls.Attrs{"name": "job", "run": []any{"probe", "job" + healthy(content)}, "undo": []any{"probe", "undo"}, "on_change": "replace"}))),
 		probing(withoutJitter(applytest.LeafOf("unit", triggerOf("a", "restart_on", unitAttrs...))), "a"),
 	}
 }

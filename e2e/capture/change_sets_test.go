@@ -250,7 +250,7 @@ func testProtectStopsAChangeThatUndoesACommand(t *testing.T, m *machine.Machine)
 		m.Sh("echo rows >/srv/db/rows")
 		scroll("750", undo+"\nprotect = true")
 		harness.Says(t, m.ApplyFails(1), "Glyph is protected")
-		scroll("750", undo)
+		scroll("750", undo+"\non_change = \"replace\"")
 		harness.Says(t, m.Plan(), "~ command:db replace")
 
 		// Neither a run that fails nor a rollback undoes anything.

@@ -33,11 +33,15 @@ func TestExampleDeployKeyIsMadeOnceAndTakenAway(t *testing.T) {
 	}
 
 	// Another version: the undo of the one that ran goes first.
+	key, mark = m.Read("/etc/deploy/key"), m.Read("/etc/deploy/fingerprint")
 	m.Golem(0, "apply", "--auto-approve", scroll, "--var", "comment=web@host")
+	m.BackedUp("/etc/deploy/key", key)
 	harness.Says(t, m.Must("cat", "/etc/deploy/key.pub"), "web@host")
 	harness.Says(t, m.Must("cat", "/etc/deploy/fingerprint"), "web@host")
 	m.Golem(0, "rollback", "--auto-approve", scroll)
-	harness.Says(t, m.Must("cat", "/etc/deploy/fingerprint"), "deploy@host")
+	m.Holds("/etc/deploy/key", key)
+	m.Holds("/etc/deploy/fingerprint", mark)
+	m.Sh("cd /etc/deploy; ssh-keygen -y -f key | cmp - key.pub")
 
 	harness.Says(t, m.Golem(0, "plan", "--destroy", scroll).Stdout, "- command:deploy-key undo runs its undo: rm -f /etc/deploy/key /etc/deploy/key.pub")
 	m.Golem(0, "destroy", "--auto-approve", scroll)

@@ -32,7 +32,7 @@ func TestTheRecipesForApacheAndUfwWorkAsPasted(t *testing.T) {
 
 	const file = "/etc/apache2/staff.htpasswd"
 	first := m.Read(file)
-	m.Declare(strings.Replace(others, "data.secret.anna.value", `"annas"`, 1) + bob)
+	m.Declare(strings.ReplaceAll(others, "data.secret.anna.value", `"annas"`) + bob)
 	harness.Hides(t, "Not in effect", m.Apply().Stdout)
 	m.Sh("htpasswd -bv " + file + " anna annas && htpasswd -bv " + file + " bob bobs")
 	m.Golem(0, "rollback", "--auto-approve")
@@ -45,7 +45,7 @@ func TestTheRecipesForApacheAndUfwWorkAsPasted(t *testing.T) {
 	m.Declare(others)
 	m.Apply()
 	harness.Says(t, m.Sh(look), "ufw allow 'WWW Secure'")
-	for _, mishap := range []string{"true", "htpasswd -D " + file + " anna", "rm " + file} {
+	for _, mishap := range []string{"true", "htpasswd -D " + file + " anna", "htpasswd -b " + file + " anna guessed", "rm " + file} {
 		m.Sh(mishap)
 		m.Apply()
 		m.Sh("golem secret anna | htpasswd -iv " + file + " anna && test $(stat -c %a " + file + ") = 440")
@@ -53,5 +53,12 @@ func TestTheRecipesForApacheAndUfwWorkAsPasted(t *testing.T) {
 
 	if m.Destroy(); m.Sh(look) != before {
 		t.Errorf("after the destroy, the host has\n%s\nand it had\n%s", m.Sh(look), before)
+	}
+
+	m.Sh("htpasswd -bc " + file + " anna older-than-the-scroll")
+	for _, version := range []string{"{}", "{ version = 2 }"} {
+		m.Declare(strings.Replace(passwords, `"anna" {}`, `"anna" `+version, 1))
+		m.Apply()
+		m.Sh("golem secret anna | htpasswd -iv " + file + " anna")
 	}
 }

@@ -84,6 +84,7 @@ func goesOnFrom(m *machine.Machine, t *testing.T, scrolls []string, found []stri
 		harness.SaysAll(t, m.Apply().Stdout, "database_user:admin repair all does not cover all of purged", "Plan: 1 to repair.")
 	}
 	wantNoUnmatchedTrigger(t, m.Golem(0, "plan", "--detailed-exitcode", machine.Site))
+	writeOnChange(m)
 	for _, args := range [][]string{
 		{"state", "export"},
 		{"history", "--json"},
@@ -99,6 +100,17 @@ func goesOnFrom(m *machine.Machine, t *testing.T, scrolls []string, found []stri
 	m.Destroy()
 	if diff := harness.Difference(withoutListTimes(found), withoutListTimes(m.Print())); diff != "" {
 		t.Errorf("after destroy, the host is not as it was:\n%s", diff)
+	}
+}
+
+// harmfulCommand matches the first line of each command whose new version needs an on_change.
+var harmfulCommand = regexp.MustCompile(`command "(input|shell-line)" \{\n`)
+
+// writeOnChange takes the changelog's step in a scroll from before golem refused such versions.
+func writeOnChange(m *machine.Machine) {
+	const file, line = machine.Site + "/main.hcl", "on_change = \"replace\"\n"
+	if scroll := m.Read(file); !strings.Contains(scroll, line) {
+		m.Write(file, harmfulCommand.ReplaceAllString(scroll, "${0}"+line))
 	}
 }
 

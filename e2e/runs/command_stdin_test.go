@@ -15,7 +15,7 @@ func TestACommandReadsItsStdin(t *testing.T) {
 	m.Sh("mkdir -m 777 /srv/in")
 	m.Write(machine.Site+"/large", strings.Repeat("more than a pipe holds\n", 10000))
 	ways := map[string]string{
-		"plain":    `undo = ["sh", "-c", "! read line && rm -f /srv/in/plain"]` + "\n" + `unless = ["sh", "-c", "read line || test -e /srv/in/plain"]`,
+		"plain":    `undo = ["sh", "-c", "! read line && rm -f /srv/in/plain"]` + "\n" + `unless = ["sh", "-c", "read line || test -e /srv/in/plain"]` + "\non_change = \"replace\"",
 		"captured": "capture = true",
 		"live":     `capture = "live"`,
 	}

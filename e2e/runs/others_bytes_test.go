@@ -92,7 +92,7 @@ func (r *othersRun) writeMarks(stage string) {
 	dirs := slices.Clone(s.Dirs)
 	for _, file := range slices.Concat(s.Files, s.Edits) {
 		dirs = append(dirs, path.Dir(file))
-		if !r.Exists(file) || slices.Contains(s.Scripted, file) {
+		if !r.Exists(file) {
 			continue
 		}
 		k := mark{text: text(), path: file, read: "cat " + file, inside: true}

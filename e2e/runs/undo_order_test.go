@@ -38,7 +38,7 @@ func orderScroll(next func(n int) int) string {
 		case "command":
 			undo := fmt.Sprintf("for it in %s; do test -e $it || echo %s misses $it >> /root/missed; done; rm -f %[2]s", strings.Join(append(names[:i:i], "/"), " "), name)
 			run := fmt.Sprintf("echo %d > %s", next(2), name)
-			fmt.Fprintf(&b, "command %q {\n  run  = [\"sh\", \"-c\", %q]\n  undo = [\"sh\", \"-c\", %q]\n}\n", name, run, undo)
+			fmt.Fprintf(&b, "command %q {\n  run  = [\"sh\", \"-c\", %q]\n  undo = [\"sh\", \"-c\", %q]\n  on_change = \"replace\"\n}\n", name, run, undo)
 		}
 	}
 	return b.String() + "}\n"

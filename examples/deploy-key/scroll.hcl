@@ -13,12 +13,14 @@ scroll "key" {
     mode = "0700"
   }
 
-  # Another comment is another key: the old one is removed first, by its own undo. A key that
+  # Another comment is another key: golem saves the old one, and removes it by its own undo. A key that
   # somebody removed is made anew.
   command "deploy-key" {
     run     = ["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", var.comment, "-f", "/etc/deploy/key"]
     undo    = ["rm", "-f", "/etc/deploy/key", "/etc/deploy/key.pub"]
     creates = "/etc/deploy/key"
+
+    on_change = "replace"
   }
 
   # Runs again whenever the key is made.

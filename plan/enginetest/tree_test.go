@@ -195,6 +195,9 @@ func file(path, content string, more ...string) string {
 // command puts a version into the file /NAME, and its undo takes the file away.
 func command(name, version string, more ...string) string {
 	run, undo := fmt.Sprintf(`run = ["put", "/%s", %q]`, name, version), fmt.Sprintf(`undo = ["take", "/%s"]`, name)
+	if !strings.Contains(strings.Join(more, " "), "on_change") {
+		more = append(more, `on_change = "replace"`)
+	}
 	return block("command", name, append(more, run, undo)...)
 }
 

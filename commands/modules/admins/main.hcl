@@ -64,6 +64,7 @@ command "end-sessions" {
   triggered_by = ["user:${each.key}"]
   on_undeclare = "leave"
   on_change    = "rerun"
+  retry        = true
   global       = true
   moved_from   = "command:end-sessions-of-${each.key}"
 }

@@ -196,6 +196,7 @@ scroll "order" {
     unless     = concat([local.manage, "is-ordered"], local.request)
     undo       = [local.renewals, "--without", local.name]
     on_change  = "rerun"
+    retry      = true
   }
 }
 

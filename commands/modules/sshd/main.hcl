@@ -83,6 +83,7 @@ command "restart-socket" {
   run          = ["sh", "-ec", local.restart_socket]
   undo         = ["sh", "-ec", local.restart_socket]
   triggered_by = ["file:/etc/ssh/sshd_config.d/*", "file:/etc/systemd/system/ssh.socket.d/*"]
+  retry        = true
 
   name       = "restart-ssh-socket"
   global     = true

@@ -38,9 +38,8 @@ type Sample struct {
 	Edits []string // text files that exist before the glyph changes them
 
 	// TestOthersBytesSurvive writes into and beside those paths. A sample without any needs others.
-	Others   []othersWrite     // further ways in which somebody stores bytes in or beside the thing
-	Scripted []string          // files that the scroll's own script overwrites or deletes, unseen by golem
-	Mounted  map[string]string // for a mount point, the directory that has its files
+	Others  []othersWrite     // further ways in which somebody stores bytes in or beside the thing
+	Mounted map[string]string // for a mount point, the directory that has its files
 }
 
 // An othersWrite is three shell lines, in which MARK stands for a unique word.

@@ -169,11 +169,12 @@ systemctl daemon-reload`,
   run     = ["sh", "-ec", "mkdir -p /srv/plain; echo version <1|2> >/srv/plain/result"]
   undo    = ["sh", "-ec", "mkdir -p /srv/plain; rm -f /srv/plain/result; rmdir --ignore-fail-on-non-empty /srv/plain"]
   creates = "/srv/plain/result"
+
+  on_change = "replace"
 }`,
-		Drift:    `rm /srv/plain/result`,
-		Files:    []string{"/srv/plain/result"},
-		Dirs:     []string{"/srv/plain"},
-		Scripted: []string{"/srv/plain/result"},
+		Drift: `rm /srv/plain/result`,
+		Files: []string{"/srv/plain/result"},
+		Dirs:  []string{"/srv/plain"},
 	},
 	{
 		Name: "captured", Kind: "command",

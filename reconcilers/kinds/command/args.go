@@ -19,7 +19,9 @@ type arguments struct {
 
 	stdin, user, dir, timeout string
 	env                       map[string]any
-	retry, sensitive          bool
+	sensitive                 bool
+	// retry and neverRetries stand for a written `retry = true` and `retry = false`.
+	retry, neverRetries bool
 
 	// capturesAll, isLive and captureDirs are the three forms of `capture`: true, "live", and a list.
 	capturesAll, isLive bool
@@ -57,24 +59,25 @@ func canonical(a scrolls.Attrs) scrolls.Attrs {
 func argumentsOf(a scrolls.Attrs) arguments {
 	capture := a["capture"]
 	args := arguments{
-		name:        port.Str(a, "name"),
-		run:         shell.Argv(a, "run"),
-		undo:        shell.Argv(a, "undo"),
-		found:       shell.Argv(a, "found"),
-		unless:      shell.Argv(a, "unless"),
-		onlyIf:      shell.Argv(a, "onlyif"),
-		undoLine:    port.Str(a, "undo"),
-		creates:     port.Str(a, "creates"),
-		triggeredBy: port.Strings(a, "triggered_by"),
-		dir:         port.Str(a, "dir"),
-		env:         port.Object(a, "env"),
-		retry:       a["retry"] != false,
-		sensitive:   a["sensitive"] == true,
-		capturesAll: capture == true,
-		isLive:      capture == captureLive,
-		captureDirs: port.Strings(a, "capture"),
-		reach:       port.Strings(a, "reach"),
-		units:       a["units"] == true,
+		name:         port.Str(a, "name"),
+		run:          shell.Argv(a, "run"),
+		undo:         shell.Argv(a, "undo"),
+		found:        shell.Argv(a, "found"),
+		unless:       shell.Argv(a, "unless"),
+		onlyIf:       shell.Argv(a, "onlyif"),
+		undoLine:     port.Str(a, "undo"),
+		creates:      port.Str(a, "creates"),
+		triggeredBy:  port.Strings(a, "triggered_by"),
+		dir:          port.Str(a, "dir"),
+		env:          port.Object(a, "env"),
+		retry:        a["retry"] == true,
+		neverRetries: a["retry"] == false,
+		sensitive:    a["sensitive"] == true,
+		capturesAll:  capture == true,
+		isLive:       capture == captureLive,
+		captureDirs:  port.Strings(a, "capture"),
+		reach:        port.Strings(a, "reach"),
+		units:        a["units"] == true,
 	}
 	args.onChange, args.hasOnChange = a["on_change"].(string)
 	args.stdin, args.hasStdin = a["stdin"].(string)

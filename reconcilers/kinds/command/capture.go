@@ -17,6 +17,7 @@ import (
 	"golem/reconcilers/undo/capture"
 	"golem/reconcilers/undo/changeset"
 	"golem/scrolls"
+	"golem/state"
 )
 
 // This file journals the changes of commands that have `capture`. Such a command runs on a copy of the host before its
@@ -35,6 +36,11 @@ func captureFiles(ctx context.Context, w *port.World, store port.Store, t *port.
 	}
 	c := &work.Change
 	declared := len(t.Set) > 0 || c.To.way == triggering
+	if t.Acts {
+		if err := saveCreated(w, store, t, c); err != nil {
+			return err
+		}
+	}
 	before := c.From
 	before.Rerun = declared && buildsOnEarlierRun(c)
 	c.To.was = was
@@ -62,11 +68,14 @@ func captureFiles(ctx context.Context, w *port.World, store port.Store, t *port.
 
 // buildsOnEarlierRun reports whether a change runs the command on top of an earlier run's result, which must be kept.
 func buildsOnEarlierRun(c *change) bool {
+	if c.To.isOverFound {
+		return true
+	}
 	switch c.To.way {
 	case rerunning:
 		return c.From.Ran != ""
 	case repairing:
-		return reruns(c.Glyph)
+		return skipsUndo(c.Glyph)
 	}
 	return c.To.way == triggering
 }
@@ -172,6 +181,7 @@ func captureRun(ctx context.Context, w *port.World, store port.Store, t *port.Tu
 		}
 	}
 	for _, p := range overwritten(w, set, was, c.To.found) {
+		t.Displaces = slices.DeleteFunc(t.Displaces, func(k state.Kept) bool { return k.Path == string(p.path.Path) })
 		t.Displaces = append(t.Displaces, port.KeptNote(string(p.path.Path), p.path.Before, p.reason))
 	}
 	if err := changeset.Keep(w, store, set); err != nil {
@@ -330,7 +340,7 @@ func runOnOverlay(ctx context.Context, w *port.World, resource string, g *scroll
 	out, said, err := capture.Run(ctx, w.Host, attended(w.Host, c), o)
 	failed, ran := errors.AsType[*host.CommandError](err)
 	if over, ok := errors.AsType[*capture.FailedError](err); ok && ran {
-		over.Err = commandError(g, "run", c, said, failed)
+		over.Err = retryIfSafe(g, len(args.reach) == 0, commandError(g, "run", c, said, failed))
 		return nil, over
 	}
 	if err == nil && s.way == repairing && was != nil {

@@ -6,6 +6,7 @@ import (
 
 	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/host"
+	"golem/reconcilers/host/replace"
 	"golem/reconcilers/kit/single"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/passwd"
@@ -41,17 +42,27 @@ type State struct {
 	// Baseline is the host's state from before a command with `capture = "live"`. It is only set in the journal's undo data.
 	Baseline *capture.Baseline `json:"baseline,omitempty"`
 
-	// isDone is true if `creates` or `unless` skips the command, which has never run. It is not stored.
+	// Saved has the files of `creates` from before an undo or a new version ran. It is only set in the journal's undo data.
+	Saved []replace.PathNode `json:"saved,omitempty"`
+	// Result is the hash of the first of those files after that run. Only the step's Record.After has it.
+	Result string `json:"result,omitempty"`
+
+	// isDone is true if `creates` or `unless` finds the result of the command, which has never run. It is not stored.
 	isDone bool
 
 	// The remaining fields describe a planned change. They are only set in the desired state, and are not stored.
 
-	runs   bool // the step runs or restores the declared version
-	way    way
-	out    *capture.Outcome  // the changes to apply to the host
-	back   *changeset.Return // the undo to carry out
-	found  *changeset.Return // the planned undo of the previous version, or only its directories with application data
-	undoes []*Held           // the changes of the runs that a rollback undoes
+	runs bool // the step runs or restores the declared version
+	way  way
+	harm *port.Harm // the reason to refuse the run, or nil
+	// isOverFound is true if the command first runs on a result that the host had before golem.
+	isOverFound bool
+	// restores has the saved files that a rollback puts in place after the run.
+	restores []replace.PathNode
+	out      *capture.Outcome  // the changes to apply to the host
+	back     *changeset.Return // the undo to carry out
+	found    *changeset.Return // the planned undo of the previous version, or only its directories with application data
+	undoes   []*Held           // the changes of the runs that a rollback undoes
 	// givesUpEarlier is true if the changes of the earlier runs can no longer be undone, so that golem forgets them.
 	givesUpEarlier bool
 	// packages lists the packages for apt to remove. It is nil if the undo restores dpkg's files directly.
@@ -100,7 +111,7 @@ func (commands) Look(context.Context, *port.World, string) (State, error) {
 }
 
 // LookFor returns whether the command has run, and evaluates `creates`, `unless` and `onlyif`. It skips those checks for
-// a changed command, which always runs, and for a removed command, which is undone.
+// a changed command, which runs unless its `on_change` is "keep", and for a removed command, which is undone.
 func (commands) LookFor(ctx context.Context, w *port.World, v view) (State, error) {
 	now := State{Ran: v.Left.Ran, Undone: v.Left.Undone}
 	isDeclared := len(v.Set) > 0
@@ -113,11 +124,11 @@ func (commands) LookFor(ctx context.Context, w *port.World, v view) (State, erro
 		}
 	}
 	ranOtherVersion := now.Ran != "" && !ranThisVersion
-	if !isDeclared || now.Undone || ranOtherVersion {
+	if !isDeclared || now.Undone || (ranOtherVersion && !onlyRecords(w, v)) {
 		return now, nil
 	}
 	trustsRecord := v.NoObserve && v.Old != nil && Kind.CID(v.Old) == Kind.CID(v.Glyph)
-	planSaidNoRun := ranThisVersion && v.Planned != nil && !v.Planned.Acts // earlier changes of the run must not reverse that
+	planSaidNoRun := now.Ran != "" && v.Planned != nil && !v.Planned.Acts // earlier changes of the run must not reverse that
 	if trustsRecord || planSaidNoRun || !hasGuards(v.Glyph) {
 		return now, nil
 	}
@@ -129,6 +140,8 @@ func (commands) LookFor(ctx context.Context, w *port.World, v view) (State, erro
 		now.Unsure = said.unsure
 	case said.runs:
 		now.Asks = said.planText(v.Glyph)
+	case said.isDone && hasNewSecretInput(w, v):
+		now.isDone = true
 	case now.Ran == "":
 		now.Rest = said.planText(v.Glyph)
 		now.isDone = said.isDone
@@ -198,6 +211,12 @@ func (commands) Want(ctx context.Context, w *port.World, v view) (target, error)
 			to.Found.Done = id
 		}
 		return to, nil
+	case now.Ran != "" && now.Ran != id && now.Asks == "" && now.Unsure == "" && onlyRecords(w, v):
+		to.To, to.Record, to.Effect, to.Reason = now, &State{Ran: id}, port.EffectRecord, `on_change is "keep", so this version runs only when a guard asks`
+		if v.Found.Done == now.Ran {
+			to.Found.Done = id
+		}
+		return to, nil
 	case now.Ran == id && now.Asks == "" && now.Unsure == "":
 		changed := changedAttrs(v.Old, g, "undo", "found", "creates", "unless", "onlyif", "capture", "reach", "units")
 		to.To, to.Reason = now, changed+"; it is not run again"
@@ -207,6 +226,9 @@ func (commands) Want(ctx context.Context, w *port.World, v view) (target, error)
 		return to, nil
 	}
 	describeVersionChange(v, old, &to)
+	if err := judgeVersionChange(w, v, &to); err != nil {
+		return to, err
+	}
 	hasSecret := port.Secret(g) || (v.Old != nil && port.Secret(v.Old))
 	lacksDiff := !v.NoDiff && (to.Diff == "" || hasSecret)
 	if changed := changedAttrs(v.Old, g, "run", "stdin", "env", "user", "dir"); lacksDiff && changed != "" {
@@ -265,7 +287,7 @@ func (commands) Undeclare(ctx context.Context, w *port.World, v view) (target, e
 		return target{}, err
 	}
 	switch {
-	case v.Retires && keepsOld(w, g, nil):
+	case v.Retires && keepsOld(w, v.Resource, g, nil):
 		return target{Forget: true}, nil
 	case held != nil && !hasUndo(g):
 		return target{To: State{Undone: true}, Effect: port.EffectRestore}, nil

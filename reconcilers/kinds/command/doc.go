@@ -9,6 +9,8 @@
 //   - kind.go declares and validates the arguments, and args.go reads them.
 //   - command.go decides whether a command runs, and version.go whether its previous version is undone first.
 //   - enact.go runs a command and undoes it. trigger.go runs it for a trigger.
+//   - harm.go refuses a new version that needs an `on_change`, and retry.go decides whether a failed run is tried again.
+//   - created_file.go saves and restores the file in `creates`.
 //   - readback.go checks an undo.
 //   - checkpoint.go names the data that golem copies before a run.
 //   - run.go starts the programs, including the guards.

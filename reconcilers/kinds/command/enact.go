@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -51,7 +52,13 @@ func (c commands) Enact(ctx context.Context, w *port.World, store port.Store, m 
 		left = State{Undone: undone}
 	}
 	m.Step.Expect = host.Encode(left)
-	return err
+	if err != nil {
+		return retryIfSafe(next, hasUndo(next) && !buildsOnEarlierRun(&m), err)
+	}
+	if err := restoreCreated(ctx, w, store, m.Step, m.To.restores); err != nil {
+		return err
+	}
+	return noteResult(w, m)
 }
 
 // isRemovedOrReplaced reports whether a step removes a command, or replaces it with a version that runs something else.
@@ -271,9 +278,18 @@ func (e *StuckUndoError) Hint() string {
 
 // undo rolls back a change of a command, even an interrupted one. It first undoes the new version, which may have run only
 // partly. If the change had undone an old version, that version then runs again, unless its `creates`, `unless` or
-// `onlyif` skips it.
+// `onlyif` skips it. Last, the saved file in `creates` returns.
 func (commands) undo(ctx context.Context, w *port.World, store port.Store, m change, old, next *scrolls.Glyph) error {
-	if m.From.Ran != "" && hasUndo(next) && !m.To.Rerun {
+	runsUndo, saved := m.From.Ran != "" && hasUndo(next) && !m.To.Rerun, ownFiles(w, old, m.To.Saved)
+	if m.To.Rerun {
+		saved = nil
+	}
+	if runsUndo || len(saved) > 0 {
+		if err := backUpCreated(w, store, m, cmp.Or(next, old)); err != nil {
+			return err
+		}
+	}
+	if runsUndo {
 		if err := giveUp(ctx, m.Step, run(ctx, w, next, "undo"), "its undo ("+shownArgv(next, "undo")+")"); err != nil {
 			return err
 		}
@@ -285,7 +301,10 @@ func (commands) undo(ctx context.Context, w *port.World, store port.Store, m cha
 	if errors.As(err, new(*port.StandsError)) && m.Step.Status == state.Done {
 		return err // the journal records that the old version stays undone
 	}
-	return giveUp(ctx, m.Step, err, "running the old version")
+	if err != nil {
+		return giveUp(ctx, m.Step, err, "running the old version")
+	}
+	return giveUp(ctx, m.Step, restoreCreated(ctx, w, store, m.Step, saved), "restoring what it creates")
 }
 
 // giveUp returns err, except on the last attempt at an undo. Then it records the failure in s for the report and returns
@@ -325,13 +344,13 @@ func rerunOld(ctx context.Context, w *port.World, m change, old, next *scrolls.G
 		}
 	}
 	err := run(ctx, w, old, "run")
-	if err == nil || next != nil {
-		return err
+	if err == nil || next != nil { // another attempt begins with the undo of the new version
+		return retryIfSafe(old, next != nil && slices.Equal(argumentsOf(old.Attrs).undo, argumentsOf(next.Attrs).undo), err)
 	}
 	// The old version failed, perhaps because another part of the scroll removed a file or package that it needs.
 	// Try to undo its partial work.
 	_ = run(ctx, w, old, "undo")
-	return &port.StandsError{Err: err}
+	return &port.StandsError{Err: retryIfSafe(old, true, err)}
 }
 
 // Stays describes the effects of a step that cannot be undone, or returns "".
@@ -341,7 +360,7 @@ func (commands) Stays(m change, whole bool) string {
 	case next == nil || m.From.Ran == "" || captures(next):
 		return ""
 	case m.To.Rerun:
-		return `on_change is "rerun", so its undo was not run: what this run of it did stays`
+		return fmt.Sprintf("on_change is %q, so its undo was not run: what this run of it did stays", cmp.Or(onChangeOf(next), onChangeRerun))
 	case hasUndo(next):
 		return ""
 	case whole:

@@ -29,7 +29,7 @@ func IsHandler(g *scrolls.Glyph) bool {
 	}
 	args := argumentsOf(g.Attrs)
 	hasOwnUndo := len(args.undo) > 0 || args.captures()
-	runsOnce := args.creates != "" || len(args.unless) > 0 || !args.retry
+	runsOnce := args.creates != "" || len(args.unless) > 0 || args.neverRetries
 	isOtherKey := func(key string) bool { return !settingsKey().MatchString(key) }
 	watchesOnlySettings := len(args.triggeredBy) > 0 && !slices.ContainsFunc(args.triggeredBy, isOtherKey)
 	return watchesOnlySettings && !hasOwnUndo && !runsOnce

@@ -2,7 +2,6 @@ package command
 
 import (
 	"fmt"
-	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -43,7 +42,7 @@ var Kind = port.Kind{
 			},
 			argvAttr("run", "A [shell line](#a-string-or-a-list), or a list of the program and its arguments, each taken literally. The program "+
 				"of a list is an absolute path, or a name that golem looks up in root's usual directories.", true),
-			argvAttr("undo", "The command that undoes it, written like `run`. Without `capture`, golem keeps no backup of what it deletes.", false),
+			argvAttr("undo", "The command that undoes it, written like `run`. Without `capture`, golem saves only the file in `creates` first.", false),
 			{
 				Name: "capture", Type: cty.DynamicPseudoType, TypeText: `bool, "live", or list of directories`, Default: "`false`",
 				Doc: "Whether `run` works on a copy of the host. The host stays as it is until the command has succeeded; then golem " +
@@ -56,10 +55,9 @@ var Kind = port.Kind{
 					"golem then also applies its new files in `sysctl.d`, `tmpfiles.d` and `apparmor.d`. Otherwise the report only lists the units.",
 			},
 			{
-				Name: "on_change", Type: cty.String, Default: "`\"replace\"`",
-				Doc: "What happens when `run`, `stdin`, `env`, `user` or `dir` changes. `\"replace\"` undoes the old version, then runs the new one; " +
-					"`protect` refuses that. `\"rerun\"` undoes nothing: the new version runs on the host as it is. Choose it if the " +
-					"command's result is data, like a database or a key.",
+				Name: "on_change", Type: cty.String, Default: "`\"replace\"`, unless that [could destroy the old result](#when-a-command-changes)",
+				Doc: "What happens when `run`, `stdin`, `env`, `user` or `dir` changes. `\"replace\"` undoes the old version, then runs the new one. " +
+					"`\"rerun\"` runs the new version on the host as it is. `\"keep\"` only records it, and runs it when a guard asks.",
 			},
 			{
 				Name: "reach", Type: cty.List(cty.String),
@@ -68,7 +66,7 @@ var Kind = port.Kind{
 			argvAttr("found", "A command that prints the original value, before `run` changes it, like `\"sysctl -n vm.swappiness\"`. It "+
 				"runs once, before the first `run`. golem keeps the output in the journal and puts it in place of `%s` in "+
 				"`undo`, as in `\"sysctl vm.swappiness=%s\"`.", false),
-			{Name: "creates", Type: cty.String, Doc: "A path that the command creates. While it exists, the command does not run."},
+			{Name: "creates", Type: cty.String, Doc: "A path that the command creates. While it exists, only a [new version](#when-a-command-changes) or a trigger runs the command."},
 			argvAttr("unless", "A command that exits with 0 if there is nothing to do.", false),
 			argvAttr("onlyif", "A command that exits with 0 if there is something to do.", false),
 			{
@@ -93,8 +91,9 @@ var Kind = port.Kind{
 				Doc: "How long each of its commands may take. After that, golem kills it and everything that it started.",
 			},
 			{
-				Name: "retry", Type: cty.Bool, Default: "`true`",
-				Doc: "Whether golem retries a `run` that fails, as the leaf's policy says. Write `false` for a migration.",
+				Name: "retry", Type: cty.Bool, Default: "only if golem can undo the attempt",
+				Doc: "Whether golem retries a `run` that fails, as the leaf's policy says. A written `false` without an `undo` " +
+					"marks a [migration](../reference/rollouts.md#migrations).",
 			},
 			{
 				Name: checkpoint.Argument, Type: cty.List(cty.String), Default: "none",
@@ -117,7 +116,7 @@ var Kind = port.Kind{
 	UndoWords: func(g *scrolls.Glyph) []string { return argumentsOf(g.Attrs).undo },
 	UndoesFirst: func(old, next *scrolls.Glyph) bool {
 		needsUndoOnHost := hasUndo(old) || (captures(old) && isLive(next))
-		return needsUndoOnHost && runID(old) != runID(next) && !reruns(next)
+		return needsUndoOnHost && runID(old) != runID(next) && !skipsUndo(next)
 	},
 	// A new version with `capture` runs in its sandbox before its journal entry is written. It must not see the old
 	// version's effects, so undo the old version first, under a separate journal entry.
@@ -167,17 +166,10 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 			wrong(attr, "Not an absolute path", "%q must be written from the root, without \"..\", \".\" or a double slash.", p)
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(args.env)) {
-		if !port.EnvName().MatchString(name) {
-			wrong("env", "Not a variable's name", "%q cannot be the name of an environment variable.", name)
-		}
-		if strings.ContainsRune(port.Str(args.env, name), 0) {
-			wrong("env", "Variable holds a NUL byte", "No environment variable can hold one.")
-		}
-	}
-	problems = slices.Concat(problems, checkCapture(a, args), checkpoint.Check(a, ""))
-	if args.hasOnChange && args.onChange != onChangeReplace && args.onChange != onChangeRerun {
-		wrong("on_change", "Invalid value for on_change", "Write %q, which undoes the old version first, or %q, which undoes nothing.", onChangeReplace, onChangeRerun)
+	problems = slices.Concat(problems, port.CheckEnv(a), checkCapture(a, args), checkpoint.Check(a, ""))
+	if args.hasOnChange && !slices.Contains([]string{onChangeReplace, onChangeRerun, onChangeKeep}, args.onChange) {
+		wrong("on_change", "Invalid value for on_change", "Write %q, which undoes the old version first, %q, which undoes nothing, or %q, which only records the new version.",
+			onChangeReplace, onChangeRerun, onChangeKeep)
 	}
 	if args.hasUser && args.user == "" {
 		wrong("user", "User is empty", "Write a user's name or number, or leave it out.")

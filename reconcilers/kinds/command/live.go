@@ -67,7 +67,7 @@ func runLive(ctx context.Context, w *port.World, store port.Store, m change) err
 	case exitedNonZero && session.Asks && len(out.Paths) > 0:
 		out.Failed = failed.Err.Error()
 	case ran:
-		return commandError(g, "run", c, said, failed)
+		return retryIfSafe(g, true, commandError(g, "run", c, said, failed))
 	case ranErr != nil:
 		return ranErr
 	}

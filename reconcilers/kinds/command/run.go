@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -221,19 +220,8 @@ func commandError(g *scrolls.Glyph, attr string, c host.Command, out host.Output
 	if attr == "undo" {
 		return fmt.Errorf("undo: %w", redacted(g, &reported))
 	}
-	if !args.retry {
-		return &finalError{redacted(g, &reported)}
-	}
 	return redacted(g, &reported)
 }
-
-// A finalError is the failure of a command with retry = false.
-type finalError struct{ error }
-
-func (e *finalError) Unwrap() error { return e.error }
-
-// Retryable returns false, because the scroll disables retries.
-func (*finalError) Retryable() bool { return false }
 
 // redacted removes the command's output from err if the glyph has a secret.
 func redacted(g *scrolls.Glyph, err error) error {
@@ -311,9 +299,7 @@ func commandOf(ctx context.Context, w *port.World, g *scrolls.Glyph, attr string
 	if attr == "run" && len(w.NeededBy) > 0 {
 		c.Env = append(c.Env, "GOLEM_NEEDED_BY="+port.SomeNames(w.NeededBy))
 	}
-	for _, name := range slices.Sorted(maps.Keys(args.env)) {
-		c.Env = append(c.Env, name+"="+port.Str(args.env, name))
-	}
+	c.Env = append(c.Env, port.Environ(g.Attrs)...)
 	return c, nil
 }
 

@@ -246,6 +246,9 @@ func (r reconciler) Prepare(ctx context.Context, w *port.World, t *port.Turn) er
 	}
 	journalCopyAsRepair(t)
 	s := work.Change.To
+	if s.harm != nil {
+		t.Harms = []port.Harm{*s.harm}
+	}
 	t.Units, err = markRefusals(ctx, w, slices.Concat(stopEffects(work.Change.Glyph.Key, s.stops), undoEffects(work.Change.Glyph.Key, s.actions)))
 	if err != nil {
 		return err
@@ -269,7 +272,7 @@ func (r reconciler) Prepare(ctx context.Context, w *port.World, t *port.Turn) er
 	case s.found != nil && (s.way != repairing || isLive(work.Change.Glyph)):
 		t.BacksUp = slices.Concat(atRisk(s.found), s.found.StaleBackups())
 	}
-	return nil
+	return announceBackups(w, t, work.Change)
 }
 
 // atRisk lists the files that golem will back up if a command's new version overwrites them. They are only candidates,

@@ -95,7 +95,8 @@ func (reconciler) Fire(ctx context.Context, w *port.World, g *scrolls.Glyph, res
 	if err := takeCheckpoint(ctx, w, declared); err != nil {
 		return false, err
 	}
-	return runAndCheck(ctx, w, g)
+	did, err = runAndCheck(ctx, w, g)
+	return did, retryIfSafe(g, false, err)
 }
 
 // FiresAsStep is a part of the port.ResourceType. A triggered run of a command with `capture` needs its own journal entry,

@@ -34,17 +34,58 @@ const (
 const (
 	onChangeReplace = "replace"
 	onChangeRerun   = "rerun"
+	onChangeKeep    = "keep"
 )
 
-// reruns reports whether g, which may be nil, has `on_change = "rerun"`.
-func reruns(g *scrolls.Glyph) bool {
-	return g != nil && argumentsOf(g.Attrs).onChange == onChangeRerun
+// onChangeOf returns the written `on_change` of g, which may be nil.
+func onChangeOf(g *scrolls.Glyph) string {
+	if g == nil {
+		return ""
+	}
+	return port.Str(g.Attrs, "on_change")
 }
 
-// keepsOld reports whether a command's next version runs without undoing the old version: it has `on_change = "rerun"`.
-// In a rollback, that setting in the old version is enough, because undoing that version could delete application data.
-func keepsOld(w *port.World, old, next *scrolls.Glyph) bool {
-	return reruns(next) || (len(w.TakenBack) > 0 && reruns(old))
+// skipsUndo reports whether g, which may be nil, has `on_change = "rerun"` or `"keep"`.
+func skipsUndo(g *scrolls.Glyph) bool {
+	return onChangeOf(g) == onChangeRerun || onChangeOf(g) == onChangeKeep
+}
+
+// onlyRecords reports whether a command's next version waits for a guard to ask, as with `on_change = "keep"`. A rollback
+// mirrors the change that it undoes, unless it can restore the files of a captured command.
+func onlyRecords(w *port.World, v view) bool {
+	if len(w.TakenBack) == 0 {
+		return onChangeOf(v.Glyph) == onChangeKeep
+	}
+	isKept := onChangeOf(v.Old) == onChangeKeep || wereOnlyRecorded(w.TakenBack, v.Resource)
+	return isKept && len(stepsToUndo(w, v.Resource, v.Left.Ran, v.Glyph)) == 0
+}
+
+// wereOnlyRecorded reports whether some steps gave a command a new version, and ran none.
+func wereOnlyRecorded(steps []*state.Step, resource string) (isRecorded bool) {
+	ranIn := func(encoded json.RawMessage) string {
+		var s State
+		_ = json.Unmarshal(encoded, &s) // planning reports a damaged record
+		return s.Ran
+	}
+	for _, s := range steps {
+		if s.Sort != Sort || s.Resource != resource || s.Status != state.Done {
+			continue
+		}
+		if s.Before == nil || s.After == nil || ranIn(s.Inverse) != ranIn(s.Expect) {
+			return false
+		}
+		isRecorded = isRecorded || ranIn(s.Before.After) != ranIn(s.After.After)
+	}
+	return isRecorded
+}
+
+// keepsOld reports whether a command's next version, which may be nil, comes without an undo of the old version. In a rollback,
+// the old version's `on_change` is enough, because undoing that version could delete application data.
+func keepsOld(w *port.World, resource string, old, next *scrolls.Glyph) bool {
+	if len(w.TakenBack) == 0 {
+		return skipsUndo(next)
+	}
+	return skipsUndo(old) || onChangeOf(next) == onChangeRerun || wereOnlyRecorded(w.TakenBack, resource)
 }
 
 // wayOf chooses the strategy for moving a command to its declared version.
@@ -54,7 +95,7 @@ func wayOf(w *port.World, v view) way {
 		return repairing
 	case len(stepsToUndo(w, v.Resource, v.Now.Ran, v.Glyph)) > 0:
 		return restoring
-	case keepsOld(w, v.Old, v.Glyph):
+	case keepsOld(w, v.Resource, v.Old, v.Glyph):
 		return rerunning
 	}
 	return replacing
@@ -63,18 +104,18 @@ func wayOf(w *port.World, v view) way {
 // describeVersionChange sets the target's reason and warnings, which explain whether the old version is undone before the new one runs.
 func describeVersionChange(v view, old *scrolls.Glyph, to *target) {
 	does := "runs " + phrase(v.Glyph)
-	retired := v.Previous != nil && v.Previous.Retires && v.Previous.Acts
+	retired := isRetired(v.Request)
 	switch ran := v.Now.Ran != "" && to.To.way != repairing; {
 	case to.To.way == restoring:
 		to.Effect, to.Reason, to.Irreversible = port.EffectRestore, "restores the files of "+phrase(v.Glyph)+" from the journal", nil
-		to.Destroys = ran && !reruns(v.Glyph) && !reruns(old)
+		to.Destroys = ran && !skipsUndo(v.Glyph) && !skipsUndo(old)
 	case to.To.way == rerunning && ran:
 		to.Reason = does + " on the host as it is; the old version is not undone"
 	case retired && !hasUndo(old):
 		to.Verb, to.Destroys, to.Reason = "replace", true, "undoes the old version first, then "+does
 	case retired || (ran && hasUndo(old)):
 		to.Verb, to.Destroys, to.Reason = "replace", true, undoesFirst(old)+does
-		to.Irreversible = append(to.Irreversible, `whatever the undo of the old version deletes is lost; on_change = "rerun" skips that undo`)
+		to.Irreversible = append(to.Irreversible, "whatever the undo of the old version deletes is lost"+exceptCreated(old))
 	case ran && captures(v.Old):
 		to.Verb, to.Destroys, to.Reason = "replace", true, does+" in place of what the version before changed"
 	case ran:
@@ -95,6 +136,43 @@ func describeVersionChange(v view, old *scrolls.Glyph, to *target) {
 	default:
 		to.Reason = does
 	}
+}
+
+// isRetired reports whether an earlier change of the run undoes the command's old version.
+func isRetired(r port.Request) bool {
+	return r.Previous != nil && r.Previous.Retires && r.Previous.Acts
+}
+
+// exceptCreated returns the end of a sentence about what g's `undo` deletes.
+func exceptCreated(g *scrolls.Glyph) string {
+	if argumentsOf(g.Attrs).creates == "" {
+		return ""
+	}
+	return ", except a file among the backups"
+}
+
+// judgeVersionChange adds to the plan of a run what may become of the previous version's result: a refusal, or its restore.
+func judgeVersionChange(w *port.World, v view, to *target) (err error) {
+	isNewVersion := isRetired(v.Request) || (v.Now.Ran != "" && to.To.way != repairing)
+	isUndoneFirst := isNewVersion && to.To.way == replacing && hasUndo(v.Old)
+	if creates := argumentsOf(v.Glyph.Attrs).creates; creates != "" && isNewVersion && !isUndoneFirst && !captures(v.Glyph) {
+		there, err := exists(w.Host, creates)
+		if err != nil {
+			return err
+		}
+		if there {
+			to.AddNote("it runs although " + shownCreates(v.Glyph) + " is there")
+		}
+	}
+	switch {
+	case w.RollsBack:
+		err = planRestoreOfCreated(w, v, to, isUndoneFirst)
+	case isNewVersion && v.Old != nil:
+		to.To.harm, err = harmOfNewVersion(w, v.Old, v.Glyph)
+	case v.Now.isDone:
+		overruleGuards(v, to)
+	}
+	return err
 }
 
 // undoesFirst returns the plan's text "undoes the old version first (COMMAND), then ".

@@ -182,6 +182,8 @@ scroll "commands" {
     run   = ["tee", "/etc/input"]
     undo  = ["rm", "-f", "/etc/input"]
     stdin = "version ${var.version}, with the key in ${host.key_file}\n"
+
+    on_change = "replace"
   }
 }
 
@@ -319,6 +321,8 @@ scroll "short-forms" {
     run    = "echo ${var.version} >/etc/shell-line"
     undo   = "rm -f /etc/shell-line"
     unless = "grep -qsx ${var.version} /etc/shell-line"
+
+    on_change = "replace"
   }
 }
 

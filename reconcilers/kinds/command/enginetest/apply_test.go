@@ -25,7 +25,7 @@ func TestACommandRunsAgainIfItsCommandLineChangesButNotIfItsUndoDoes(t *testing.
 	h.Did(t, "installed", "put /x one")
 	applytest.Says(t, apply("run", "put /x one", "undo", "take /x"), "No changes.")
 	h.Did(t, "again")
-	applytest.Says(t, apply("run", "put /x two", "undo", "take /x"), "~ command:x  replace  undoes the old version first (take /x), then runs put /x two", "-run: put /x one", "+run: put /x two")
+	applytest.Says(t, apply("run", "put /x two", "undo", "take /x", "on_change", "replace"), "~ command:x  replace  undoes the old version first (take /x), then runs put /x two", "-run: put /x one", "+run: put /x two")
 	h.Did(t, "another version", "take /x", "put /x two")
 	applytest.Says(t, apply("run", "put /x two", "undo", "take  /x twice"), "· command:x  record   its undo changes; it is not run again")
 	h.Did(t, "another undo")

@@ -11,6 +11,9 @@ import (
 	"golang.org/x/sys/unix"
 	"pgregory.net/rapid"
 
+	"golem/apply"
+	"golem/apply/revisions"
+	"golem/plan"
 	"golem/reconcilers/testkit/applytest"
 	"golem/reconcilers/testkit/fake"
 	"golem/scrolls"
@@ -48,7 +51,7 @@ func drawCommands(t *rapid.T) *scrolls.Scroll {
 		if text == "" {
 			continue
 		}
-		attrs := []any{"run", "put /found/" + name + " " + text, "undo", "take /found/" + name}
+		attrs := []any{"run", "put /found/" + name + " " + text, "undo", "take /found/" + name, "on_change", "replace"}
 		switch name {
 		case "a":
 			attrs = append(attrs, "creates", "/found/a")
@@ -164,8 +167,8 @@ func wordsOf(g *scrolls.Glyph, attr string) []string {
 	return all
 }
 
-// commandStory is what an act of the story declares: "commands one", "commands two", else
-// nothing.
+// commandStory is what an act of the story declares: "commands one", "commands two", a version
+// of a key, else nothing.
 func commandStory(act string) *scrolls.Scroll {
 	switch act {
 	case "commands one":
@@ -174,9 +177,11 @@ func commandStory(act string) *scrolls.Scroll {
 				applytest.Command("plain", "run", "put /found/plain one", "undo", "take /found/plain")),
 			applytest.LeafOf("two", applytest.Command("rest", "run", "put /found/rest one", "undo", "take /found/rest", "creates", "/found/rest"),
 				applytest.Command("more", "run", "put /found/more one", "undo", "take /found/more", "unless", "has /found/more one", "triggered_by", "file:/conf")))
+	case "commands key one", "commands key two":
+		return applytest.Once(keyCommand(strings.TrimPrefix(act, "commands key "), keyWays["with an undo"]...))
 	case "commands two":
 		return applytest.ScrollOf(
-			applytest.LeafOf("one", applytest.FileGlyph("/conf", "two"), applytest.Command("made", "run", "put /found/made two", "undo", "take /found/made", "creates", "/found/made")),
+			applytest.LeafOf("one", applytest.FileGlyph("/conf", "two"), applytest.Command("made", "run", "put /found/made two", "undo", "take /found/made", "creates", "/found/made", "on_change", "replace")),
 			applytest.LeafOf("two", applytest.Command("more", "run", "put /found/more two", "undo", "take /found/more", "unless", "has /found/more two", "triggered_by", "file:/conf"),
 				applytest.Command("new", "run", "put /found/new two", "undo", "take /found/new")))
 	}
@@ -297,4 +302,44 @@ func TestAChangedCommandThatNeverRanIsStillSkippedIfItsCreatesPathExists(t *test
 			t.Fatalf("it ran %q, and the plan said\n%s", h.Ran, said)
 		}
 	}
+}
+
+func TestLawEveryKeyThatACommandMadeCanBeHadBack(t *testing.T) {
+	applytest.TryLawIn(t, 4, func(t *rapid.T, met *struct{ refused, replaced, rolledBack bool }) {
+		h := withRandomKeys(commandHost(t, false))
+		defer h.Remove()
+		key := func() string {
+			text, _ := os.ReadFile(h.RootDir + "/key") // "" while there is none
+			return string(text)
+		}
+		attrs := []any{"creates", "/key"}
+		if rapid.Bool().Draw(t, "has an undo") {
+			attrs = append(attrs, "undo", "take /key")
+		}
+		h.MustApply(t, applytest.Once(keyCommand("first", attrs...)))
+		for i := range rapid.IntRange(1, 4).Draw(t, "runs") {
+			before, revision := key(), h.Revision(t, "run")
+			onChange := rapid.SampledFrom([]string{"", "keep", "rerun", "replace"}).Draw(t, "on_change")
+			g := keyCommand(fmt.Sprint("v", i), attrs...)
+			if onChange != "" {
+				g.Attrs["on_change"] = onChange
+			}
+			_, err := h.Apply(applytest.Once(g), "run")
+			isReplaced := key() != before
+			if plan.IsRefusal(err) != (onChange == "") || isReplaced != strings.HasPrefix(onChange, "re") {
+				t.Fatalf("the key %q is now %q: %v", before, key(), err)
+			}
+			if isReplaced && !slices.Contains(h.Backups(t), before) {
+				t.Fatalf("%q is lost", before)
+			}
+			met.refused, met.replaced = met.refused || err != nil, met.replaced || isReplaced
+			if err == nil && rapid.Bool().Draw(t, "rolls back") {
+				_, err := h.ApplyAs(t.Context(), apply.Options{Lineage: "run", Back: &revisions.Back{To: revision}}, nil)
+				if met.rolledBack = true; err != nil || key() != before {
+					t.Fatalf("the rollback leaves %q, not %q: %v", key(), before, err)
+				}
+			}
+		}
+		h.CheckJournal(t)
+	})
 }

@@ -1,0 +1,27 @@
+package command
+
+import (
+	"errors"
+
+	"golem/reconcilers/host"
+	"golem/scrolls"
+)
+
+// retryIfSafe returns the error of an attempt to run g, and marks it as final unless another attempt is safe. isUndone is true
+// if golem undoes this attempt before the next one. A written `retry` overrides that.
+func retryIfSafe(g *scrolls.Glyph, isUndone bool, err error) error {
+	args := argumentsOf(g.Attrs)
+	mayRetry := args.retry || (isUndone && !args.neverRetries)
+	if mayRetry || !errors.As(err, new(*host.CommandError)) {
+		return err
+	}
+	return &finalError{err}
+}
+
+// A finalError is the failure of a command that must not run again.
+type finalError struct{ error }
+
+func (e *finalError) Unwrap() error { return e.error }
+
+// Retryable returns false.
+func (*finalError) Retryable() bool { return false }
