@@ -32,6 +32,9 @@ func (r *glyphReader) evalAttribute(g *Glyph, kind *kindInfo, attr *hclsyntax.At
 	marked := evaluated.value
 	value, marks := marked.UnmarkDeep()
 	secret := len(marks) > 0 || spec.Secret
+	if !value.IsNull() {
+		r.recordExposure(g, spec, attr, ctx, marks)
+	}
 	if r.exprs.recordIfUnknown(value, attr.Expr) {
 		g.unknownAttrs = append(g.unknownAttrs, attr.Name)
 		return

@@ -138,14 +138,15 @@ func (r *dataReader) readDataBlock(block *hclsyntax.Block) cty.Value {
 			}
 		}
 	}
-	if text, ok := g.Attrs["default"].(string); ok && d.Values == nil {
+	isRefused := len(g.Exposures) > 0 && r.opts.Read != nil // a default would hide the refusal
+	if text, ok := g.Attrs["default"].(string); ok && d.Values == nil && !isRefused && !r.opts.ignoresDefaults {
 		d.Values = map[string]string{}
 		d.Values[kind.valueNames[0]] = text
 		r.opts.Preview.addNote("%s has its default here.", name)
 	}
 	if d.Values == nil {
 		r.unknown.readErrors[name] = d.Why + hint
-		if d.Secret && r.opts.Preview != nil {
+		if (d.Secret && r.opts.Preview != nil) || (kind.sensitive && r.opts.Validating) {
 			return previewSecretData(kind)
 		}
 		return unknown

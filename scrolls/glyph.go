@@ -28,6 +28,7 @@ type glyphReader struct {
 	enclosingUses []OutputUse
 	skipped       []Skipped // Scroll.Skipped
 	isSkipped     map[Skipped]bool
+	openBlocks    []Undecided // Leaf.openBlocks of the current leaf
 	// disabled and disabledInModules are Scroll.Disabled and Scroll.DisabledInModules.
 	disabled, disabledInModules int
 }
@@ -57,6 +58,9 @@ func (r *glyphReader) evalInstances(block *hclsyntax.Block, kind *kindInfo, labe
 	if len(instances) == 0 {
 		r.recordSkipped(block, r.exprs.ctx)
 	}
+	if r.unknown.forEachCount > unknownBefore {
+		r.recordOpenBlock(block, kind, r.exprs.ctx)
+	}
 	for _, i := range instances {
 		if i.isDisabled {
 			r.recordDisabled(block, i.ctx)
@@ -73,7 +77,9 @@ func (r *glyphReader) evalInstances(block *hclsyntax.Block, kind *kindInfo, labe
 			r.recordSkipped(block, i.ctx)
 		}
 		for _, g := range glyphs {
-			g.Each = i.key
+			if g.Each = i.key; g.Key == "" {
+				r.recordOpenBlock(block, kind, i.ctx)
+			}
 			if !kind.isCheck {
 				g.Uses = r.glyphUses(block, kind, i)
 			} else if r.exprs.hasStandIns {
@@ -273,14 +279,15 @@ func (r *glyphReader) readChecks(blocks []*hclsyntax.Block, leaf string) []*Glyp
 }
 
 // addCheck appends g to all, unless an identical check is there. A different check with the same key is an error,
-// unless its headers differ.
+// unless its headers or its environment differ.
 func (r *glyphReader) addCheck(all []*Glyph, g *Glyph, kind *kindInfo) []*Glyph {
 	at := slices.IndexFunc(all, func(o *Glyph) bool { return o.Key == g.Key })
 	if at < 0 || len(g.unknownAttrs) > 0 {
 		return append(all, g)
 	}
 	other := all[at]
-	if !reflect.DeepEqual(g.Attrs["headers"], other.Attrs["headers"]) { // needs its own key: keys omit headers, which may be sensitive
+	differs := func(attr string) bool { return !reflect.DeepEqual(g.Attrs[attr], other.Attrs[attr]) }
+	if differs("headers") || differs("env") { // needs its own key: keys omit these, which may be sensitive
 		g.Key += "'"
 		return r.addCheck(all, g, kind)
 	}

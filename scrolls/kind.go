@@ -124,7 +124,7 @@ type Attr struct {
 	// the string never makes the glyph sensitive.
 	DisplayOnly bool
 	// Exposed names the place where every user of the host can read the value: InArguments, InContent, or a file like
-	// "/etc/passwd". The plan warns if the value is sensitive. Empty: there is no such place.
+	// "/etc/passwd". The plan refuses a sensitive value there. Empty: there is no such place.
 	Exposed string
 	// Sum is the rule for merging the values of leaves that share a key.
 	Sum SumRule

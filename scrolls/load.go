@@ -12,8 +12,10 @@ import (
 // returned together as *Diagnostics. An unreadable scroll is an error, never an empty scroll.
 func Load(path string, o Options) (*Scroll, error) {
 	return loadWithDeclaredFacts(o, func(o Options) (*Scroll, error) {
-		l := newLoader(o)
-		return l.run(func() error { return l.evaluatePath(path) })
+		return loadWithUndecided(o, func(o Options) (*Scroll, error) {
+			l := newLoader(o)
+			return l.run(func() error { return l.evaluatePath(path) })
+		})
 	})
 }
 
@@ -23,12 +25,14 @@ func LoadText(text string, o Options) (*Scroll, error) {
 	if err := syntax.Check([]byte(text), name); err != nil {
 		return nil, fmt.Errorf("read %s: %w", name, err)
 	}
-	l := newLoader(o)
-	return l.run(func() error {
-		if root := l.files.parseText(text, name); root != nil {
-			return l.evaluate(root, nil)
-		}
-		return nil
+	return loadWithUndecided(o, func(o Options) (*Scroll, error) {
+		l := newLoader(o)
+		return l.run(func() error {
+			if root := l.files.parseText(text, name); root != nil {
+				return l.evaluate(root, nil)
+			}
+			return nil
+		})
 	})
 }
 
@@ -108,8 +112,8 @@ func (l *loader) buildScroll() *Scroll {
 	s := &Scroll{
 		Source: l.files.source, Dir: l.files.dir, Files: l.files.byName, Digest: l.files.digest.sum(), inputs: l.files.listInputs(),
 		Name: l.tree.name, Defaulted: l.tree.isDefaultName, Leaves: l.tree.leaves, Open: l.tree.openCount,
-		Placeholders: l.variables.placeholders,
-		BlankFiles:   l.variables.blankFiles, Data: l.data.all, Policies: l.policies.byPath, Skipped: l.glyphs.skipped,
+		Placeholders: l.variables.placeholders, OpenExposing: l.tree.openExposing,
+		BlankFiles: l.variables.blankFiles, Data: l.data.all, Policies: l.policies.byPath, Skipped: l.glyphs.skipped,
 		Disabled: l.glyphs.disabled, DisabledInModules: l.glyphs.disabledInModules,
 		Written: l.isWritten, Warnings: l.log.sortedWarnings(), parsed: l.opts.Parsed,
 	}

@@ -64,5 +64,6 @@ type Options struct {
 	// Interrupt, when closed, ends the loading with context.Canceled.
 	Interrupt <-chan struct{}
 
-	limits loadLimits // zero means defaultLimits
+	limits          loadLimits // zero means defaultLimits
+	ignoresDefaults bool       // data that cannot be read is unknown, even with a default
 }

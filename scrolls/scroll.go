@@ -86,6 +86,8 @@ type Glyph struct {
 
 	// The journal does not store the fields below. Only Kind and Attrs affect the content id.
 
+	// Exposures lists the public arguments that have a sensitive value.
+	Exposures []Exposure `json:"Exposures,omitempty"`
 	// MovedFrom is the glyph's previous key, whose journal record it takes over, or "".
 	MovedFrom Key `json:"MovedFrom"`
 	// FormerKeys are the keys that the glyph may have had before its module was renamed or it became global, the
@@ -125,6 +127,8 @@ type Leaf struct {
 	At     Place    `json:"At"`
 	// InModule is true if a module declares the leaf. A plan then only counts the leaf's minor changes.
 	InModule bool `json:"InModule,omitempty"`
+
+	openBlocks []Undecided // the blocks that make it Unsure, in a load without defaults
 }
 
 // A Scroll is the result of a load: a flat list of leaves in source order, each with its policy.
@@ -145,6 +149,10 @@ type Scroll struct {
 	Data []*Datum `json:"Data"`
 	// Open counts the glyphs that were omitted from the leaves because they depend on unread host data.
 	Open int `json:"Open"`
+	// OpenExposing has those of them that have Exposures.
+	OpenExposing []*Glyph `json:"-"`
+	// Undecided has the keys that may be missing only because data blocks have fallen to their defaults.
+	Undecided []Undecided `json:"Undecided,omitempty"`
 	// Skipped are the blocks that may declare more keys on another host, or with other variables.
 	Skipped []Skipped `json:"Skipped,omitempty"`
 	// Disabled counts the blocks, and the instances of blocks, whose when is false. Those in modules count separately.

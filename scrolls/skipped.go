@@ -70,11 +70,7 @@ func (r *glyphReader) addSkipped(s Skipped) {
 // firstKeyPart returns the first part of the key that a block would declare, or "" if that is unknown. It calls no
 // functions, since they may read files.
 func firstKeyPart(block *hclsyntax.Block, kind *kindInfo, ctx *hcl.EvalContext) string {
-	attr := block.Body.Attributes[kind.LabelAttr]
-	if kind.attrs["path"] != nil {
-		attr = block.Body.Attributes["path"]
-	}
-	name := block.Labels[0]
+	attr, name := firstKeyAttr(block, kind), block.Labels[0]
 	switch {
 	case attr != nil:
 		value, diags := attr.Expr.Value(withoutFunctions(ctx))
@@ -91,6 +87,14 @@ func firstKeyPart(block *hclsyntax.Block, kind *kindInfo, ctx *hcl.EvalContext) 
 		return path.Clean(name)
 	}
 	return name
+}
+
+// firstKeyAttr returns the argument that has the first part of a block's key, or nil if it is not written.
+func firstKeyAttr(block *hclsyntax.Block, kind *kindInfo) *hclsyntax.Attribute {
+	if kind.attrs["path"] != nil {
+		return block.Body.Attributes["path"]
+	}
+	return block.Body.Attributes[kind.LabelAttr]
 }
 
 // withoutFunctions returns a copy of ctx and its parents with their variables, but no functions.

@@ -35,7 +35,8 @@ type treeReader struct {
 	isDefaultName bool   // Scroll.Defaulted
 	isNameWritten bool   // the scroll has a name argument
 	leaves        []*Leaf
-	openCount     int // Scroll.Open
+	openCount     int      // Scroll.Open
+	openExposing  []*Glyph // Scroll.OpenExposing
 	scrollGraph
 	claims    *claimTable
 	renames   []rename // the moved_from arguments of all scroll blocks
@@ -239,6 +240,7 @@ func (t *treeReader) readLeaf(body *hclsyntax.Body, blocks, checks []*hclsyntax.
 		}
 	}
 	leaf.Checks = t.glyphs.readChecks(checks, leaf.Path)
+	leaf.openBlocks, t.glyphs.openBlocks = t.glyphs.openBlocks, nil
 	t.markIncomplete(leaf, since, t.unknown.forEachCount > unsure)
 	if len(leaf.Glyphs) > 0 || leaf.Lacks != "" { // keep an empty leaf only if unread data made it empty
 		t.leaves = append(t.leaves, leaf)

@@ -97,6 +97,11 @@ func (t *treeReader) markIncomplete(leaf *Leaf, since int, unsure bool) {
 	}
 	if t.opts.Read == nil || t.unknown.followsError { // no plan follows, so only drop the unknown glyphs
 		t.openCount += len(leaf.Glyphs)
+		for _, g := range leaf.Glyphs {
+			if len(g.unknownAttrs) > 0 && len(g.Exposures) > 0 {
+				t.openExposing = append(t.openExposing, g)
+			}
+		}
 		leaf.Glyphs = slices.DeleteFunc(leaf.Glyphs, func(g *Glyph) bool { return len(g.unknownAttrs) > 0 })
 		leaf.Checks = slices.DeleteFunc(leaf.Checks, func(g *Glyph) bool { return len(g.unknownAttrs) > 0 })
 		t.openCount -= len(leaf.Glyphs)
