@@ -118,7 +118,7 @@ func (p Part) excludeUnreadableData() (lacking map[string]error, choice *Choice)
 	for _, leaf := range p.Scroll.Leaves {
 		all = append(all, leaf.Path)
 		if leaf.Lacks != "" {
-			lacking[leaf.Path] = errors.New(leaf.Lacks)
+			lacking[leaf.Path] = lackOfData(p.Scroll, leaf)
 		}
 		for _, g := range leaf.Glyphs {
 			declared[g.Key] = true
@@ -144,6 +144,16 @@ func (p Part) excludeUnreadableData() (lacking map[string]error, choice *Choice)
 		}
 	}
 	return lacking, &own
+}
+
+// lackOfData returns the error of a leaf whose data blocks were not read.
+func lackOfData(s *scrolls.Scroll, leaf *scrolls.Leaf) error {
+	for _, d := range s.Data {
+		if refused := refuseData(s, d); len(refused) > 0 && leaf.LacksData(d.Name) {
+			return refused[0]
+		}
+	}
+	return errors.New(leaf.Lacks)
 }
 
 // selectsNothing reports whether choice excludes every glyph, or is invalid.

@@ -76,10 +76,11 @@ func newRefusal(s *scrolls.Scroll, secrets *scrolls.Secrets, g *scrolls.Glyph, h
 
 // harmsInText returns the harms that g would do on any host.
 func harmsInText(g *scrolls.Glyph) []port.Harm {
+	all := exposedSecrets(g)
 	if kind := port.FormOf(g); kind != nil && kind.Harms != nil {
-		return kind.Harms(g)
+		all = append(all, kind.Harms(g)...)
 	}
-	return nil
+	return all
 }
 
 // RefuseText returns a diagnostic for each harm that the scroll's text shows, or nil. golem validate asks it, since every glyph is
@@ -91,6 +92,19 @@ func RefuseText(s *scrolls.Scroll) error {
 		for _, h := range harmsInText(g) {
 			addGlyphSecrets(secrets, g)
 			all = append(all, newRefusal(s, secrets, g, h).problem())
+		}
+	}
+	for _, open := range s.OpenExposing {
+		g := *open
+		g.Key = cmp.Or(g.Key, scrolls.MakeKey(g.Kind, g.Label))
+		addGlyphSecrets(secrets, &g)
+		for _, h := range exposedSecrets(&g) {
+			all = append(all, newRefusal(s, secrets, &g, h).problem())
+		}
+	}
+	for _, d := range s.Data {
+		for _, r := range refuseData(s, d) {
+			all = append(all, r.problem())
 		}
 	}
 	if len(all) == 0 {
@@ -110,6 +124,7 @@ func (pl *planner) refuseHarms() error {
 		for _, t := range leaf.Turns {
 			refused = append(refused, pl.refuseRemovals(t)...)
 			for _, g := range t.Set {
+				g = pl.withLaterMarks(g)
 				for _, h := range harmsOf(t, g) {
 					switch r := newRefusal(pl.Scroll, pl.plan.secrets, g, h); {
 					case t.CreatesOrChanges(g.Key):

@@ -23,7 +23,13 @@ func RetryWithoutUnavailable(ctx context.Context, in Part, try func(*Choice) err
 		return lacking, firstLeafError(lacking)
 	}
 	in.Choice = choice
-	err := try(in.Choice)
+	attempt := func() error {
+		if err := in.refuseNewExposures(); err != nil {
+			return err
+		}
+		return try(in.Choice)
+	}
+	err := attempt()
 	for byKey := errorsOfGlyphs(err); byKey != nil; byKey = errorsOfGlyphs(err) {
 		without, whole := in.affectedLeaves(byKey)
 		if whole || len(without) == 0 {
@@ -34,7 +40,7 @@ func RetryWithoutUnavailable(ctx context.Context, in Part, try func(*Choice) err
 		in.Choice = &choice
 		maps.Copy(lacking, without)
 		first := err
-		if err = try(in.Choice); err != nil && errorsOfGlyphs(err) == nil && ctx.Err() == nil {
+		if err = attempt(); err != nil && errorsOfGlyphs(err) == nil && ctx.Err() == nil {
 			return lacking, first
 		}
 	}

@@ -109,17 +109,15 @@ func (pl *planner) warnOfDefaultServers() {
 func (pl *planner) warnOfExposedSecrets() {
 	pl.warnedAttrs = map[string]bool{}
 	for _, d := range pl.Scroll.Data {
-		for _, kind := range facts.DataKinds {
-			if kind.Name == d.Glyph.Kind {
-				pl.warnOfExposedAttrs(Warning{Key: d.Name}, kind.Attrs, d.Glyph.Secret, nil)
-			}
+		if slices.Contains(d.Glyph.Withheld, "run") {
+			pl.warnOfPrivateValue(Warning{Key: d.Name, Argument: "run"}, "every user of the host can read it in "+scrolls.InArguments)
 		}
 	}
 	for _, leaf := range pl.plan.Leaves {
 		for _, t := range leaf.Turns {
 			pl.addTurnWarnings(leaf.Path, t)
 			for _, g := range glyphsExposedBy(t) {
-				pl.warnOfGlyphSecrets(leaf.Path, g, t)
+				pl.warnOfPrivateFileData(leaf.Path, g)
 			}
 		}
 	}
@@ -128,7 +126,7 @@ func (pl *planner) warnOfExposedSecrets() {
 	}
 	for _, d := range pl.plan.Due {
 		if d.Effect != nil && d.Effect.Unit == "" { // the trigger does not act on a unit; it may rerun a command glyph
-			pl.warnOfGlyphSecrets(d.Leaf, d.Glyph, nil)
+			pl.warnOfPrivateFileData(d.Leaf, d.Glyph)
 		}
 	}
 }
@@ -162,20 +160,8 @@ func glyphsExposedBy(t *port.Turn) (all []*scrolls.Glyph) {
 	return all
 }
 
-func (pl *planner) warnOfGlyphSecrets(leaf string, g *scrolls.Glyph, t *port.Turn) {
-	pl.warnOfPrivateFileData(leaf, g)
-	kind, secret := port.KindOf(g.Kind), port.HiddenAttrs(g)
-	if kind == nil || len(secret) == 0 {
-		return
-	}
-	secret = slices.DeleteFunc(slices.Clone(secret), func(name string) bool {
-		return g.Attrs[name] == nil || (kind.Shields != nil && kind.Shields(g, name))
-	})
-	pl.warnOfExposedAttrs(Warning{Leaf: leaf, Key: string(g.Key)}, kind.Attrs, secret, t)
-}
-
 // warnOfPrivateFileData warns if data from a file that is not world-readable ends up in a key or in a public
-// environment. A value that is marked sensitive never reaches those places.
+// place. A value that is marked sensitive never reaches those places.
 func (pl *planner) warnOfPrivateFileData(leaf string, g *scrolls.Glyph) {
 	for _, attr := range g.Withheld {
 		var where string
@@ -184,25 +170,20 @@ func (pl *planner) warnOfPrivateFileData(leaf string, g *scrolls.Glyph) {
 			where = "it is part of the key, which golem prints"
 		case attr == "env" && (g.Kind == "process" || g.Kind == "container"):
 			where = "every user of the host can read this environment"
+		case publicPlaceOf(g, attr) != "":
+			where = "every user of the host can read it in " + publicPlaceOf(g, attr)
+		default:
+			continue
 		}
-		if id := string(g.Key) + "\x00" + attr; where != "" && !pl.warnedAttrs[id] {
-			pl.warnedAttrs[id] = true
-			pl.plan.Warnings = append(pl.plan.Warnings, Warning{leaf, string(g.Key), attr, fmt.Sprintf(
-				"%q comes from a file that not everybody may read, but %s. Write sensitive = true in the data block, or false if it is no secret.", attr, where)})
-		}
+		pl.warnOfPrivateValue(Warning{Leaf: leaf, Key: string(g.Key), Argument: attr}, where)
 	}
 }
 
-// warnOfExposedAttrs warns once of each secret argument that is exposed. t is the turn that writes the glyph, or nil.
-func (pl *planner) warnOfExposedAttrs(w Warning, attrs []scrolls.Attr, secret []string, t *port.Turn) {
-	for _, attr := range attrs {
-		id := w.Key + "\x00" + attr.Name
-		if attr.Exposed == "" || attr.Exposed == scrolls.InContent || !slices.Contains(secret, attr.Name) || pl.warnedAttrs[id] {
-			continue
-		}
-		w.Argument = attr.Name
-		w.Message = validUTF8(fmt.Sprintf("%q is sensitive, but every user of the host can read it in %s.", attr.Name, attr.Exposed))
+func (pl *planner) warnOfPrivateValue(w Warning, where string) {
+	if id := w.Key + "\x00" + w.Argument; !pl.warnedAttrs[id] {
 		pl.warnedAttrs[id] = true
+		w.Message = fmt.Sprintf(
+			"%q comes from a file that not everybody may read, but %s. Write sensitive = true in the data block, or false if it is no secret.", w.Argument, where)
 		pl.plan.Warnings = append(pl.plan.Warnings, w)
 	}
 }

@@ -1,8 +1,10 @@
 package modules
 
 import (
+	"archive/zip"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -10,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/system/facts"
 	"golem/reconcilers/verify/checks"
@@ -183,4 +186,61 @@ func loadWithSecret(t *testing.T, dir, module, input, value, secret string) (*sc
 		Kinds: reconcilers.Kinds(), Checks: checks.Kinds, Data: facts.DataKinds, Facts: facts.Blank(), Read: read,
 		Vars: []string{"s=" + secret},
 	})
+}
+
+func TestAModuleIsRefusedOnlyForASecretInACommandLine(t *testing.T) {
+	all, err := All()
+	if err != nil {
+		t.Fatal(err)
+	}
+	const steps = "list(list(string))"
+	cures := map[string]string{"build": "build_env = {", "migrate": "env = {", "before_switch": "env = {", "workers": "env = {"}
+	types := map[string]string{
+		"build": steps, "migrate": steps, "before_switch": steps, "workers": "map(list(string))",
+		"env": "map(string)", "build_env": "map(string)", "files": "map(string)", "basic_auth": "map(string)",
+		"password": "string", "given_password": "string",
+	}
+	for _, m := range all {
+		all = append(all, m)
+		all[len(all)-1].files = filesOfRelease(t, "0f131158", m.Name)
+	}
+	for _, m := range all {
+		if len(m.files) == 0 {
+			continue // that release lacks the module
+		}
+		dir, source := writeModule(t, m.files)
+		for input, typ := range types {
+			if isSwitch := input == "password" && m.Name != "restic"; isSwitch || !strings.Contains(source, "variable \""+input+"\"") {
+				continue
+			}
+			scroll, err := loadWithSecret(t, dir, m.Name, input, secretAs[typ], "it's-MARK-4711")
+			if err != nil {
+				t.Fatalf("%s.%s: %v", m.Name, input, err)
+			}
+			err = plan.RefuseText(scroll)
+			if cure := cures[input]; (err != nil) != (cure != "") || (err != nil && !strings.Contains(err.Error(), cure)) {
+				t.Errorf("a secret in %s.%s: %v", m.Name, input, err)
+			}
+		}
+	}
+}
+
+// filesOfRelease returns the files of a released copy of a module.
+func filesOfRelease(t *testing.T, commit, module string) map[string]string {
+	archive, err := zip.OpenReader("../../e2e/testdata/released/" + commit + "/modules.zip")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer archive.Close()
+	files := map[string]string{}
+	for _, f := range archive.File {
+		if name, isOwn := strings.CutPrefix(f.Name, module+"/"); isOwn && !f.FileInfo().IsDir() {
+			text, err := fs.ReadFile(archive, f.Name)
+			if err != nil {
+				t.Fatal(err)
+			}
+			files[name] = string(text)
+		}
+	}
+	return files
 }

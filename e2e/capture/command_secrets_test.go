@@ -19,13 +19,15 @@ variable "hash" {
   type      = string
   sensitive = true
 }
+data "file" "pw" { path = "/root/pw" } # unlike a sensitive value, its text may reach a public place
+locals { pw = data.file.pw.content }
 policy {
   retry { max_attempts = 1 }
 }
 scroll "good" {
   user "ann" {
     password = var.hash
-    comment  = var.pw
+    comment  = local.pw
   }
   process "daemon" {
     command = ["sleep", "1000"]
@@ -37,7 +39,7 @@ scroll "good" {
     undo = ["sh", "-c", "echo $WORD"]
   }
   link "/etc/linked" {
-    target = "/srv/${var.pw}"
+    target = "/srv/${local.pw}"
   }
   file "/etc/tested" {
     content  = "word ${var.pw}\n"
@@ -46,9 +48,9 @@ scroll "good" {
 }
 scroll "words" {
   command "words" {
-    run    = ["sh", "-c", "echo said $0 >&2; exit 4", var.pw]
-    unless = ["test", "-e", "/nosuch/${var.pw}"]
-    undo   = ["true", var.pw]
+    run    = ["sh", "-c", "echo said $0 >&2; exit 4", local.pw]
+    unless = ["test", "-e", "/nosuch/${local.pw}"]
+    undo   = ["true", local.pw]
   }
 }
 scroll "env" {
@@ -67,7 +69,7 @@ scroll "process" {
   process "ends" {
     command = ["/bin/sh", "-c", "echo said $WORD; cat conf; exit 8"]
     env     = { WORD = var.pw }
-    bundle  = { conf = "word = ${var.pw}\n" }
+    bundle  = { conf = "word = ${local.pw}\n" }
   }
 }
 scroll "container" {
@@ -89,6 +91,7 @@ func secretsOfALiveHost(t *testing.T, m *machine.Machine) {
 	const hash = "$6$abcdefgh$s3cretHash1s3cretHash2s3cretHash3"
 	given := []string{"--var-file", "/root/vars"} // --var would be in the list of processes
 	m.Sh("umask 077; printf 'pw = \"%s\"\\nhash = \"%s\"\\n' '" + harness.TheSecret + "' '" + hash + "' >/root/vars")
+	m.Sh("umask 077; printf %s '" + harness.TheSecret + "' >/root/pw")
 	var said strings.Builder
 	golem := func(code int, args ...string) {
 		t.Helper()

@@ -25,6 +25,7 @@ variable "password" {
     error_message = "${var.password} is too short."
   }
 }
+data "file" "private" { path = "/etc/private" }
 locals {
   users = { ann = var.password, bob = "${var.password}-bob" }
 }
@@ -33,7 +34,7 @@ scroll "plain" {
   file "/etc/template" { content = templatefile("t.tftpl", { p = var.password }) }
   file "/etc/shared" { mode = "0644" }
   file "/etc/app.json" { mode = "0644" }
-  link "/etc/linked" { target = "/srv/${var.password}" }
+  link "/etc/linked" { target = "/srv/${data.file.private.content}" }
   file "/etc/hashed" { content = sha256(var.password) }
   file "user" {
     for_each = local.users
@@ -100,6 +101,7 @@ func TestSecretsAreInNothingThatGolemPrintsOrWrites(t *testing.T) {
 		}
 	}
 	s.Write(t, "etc/shared", "one\npassword=f0und-Value\ntwo\n")
+	harness.NoError(t, os.WriteFile(filepath.Join(s.Root, "etc/private"), []byte(harness.TheSecret), 0o600))
 	s.Write(t, "etc/app.json", "{\n  \"auth\": {\"user\": \"x\"}\n}\n")
 	common := []string{"--root", s.Root, "--state", filepath.Join(dir, "journal", "planroom.db")}
 	var said strings.Builder

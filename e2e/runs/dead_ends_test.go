@@ -154,9 +154,11 @@ func testACommandThatCannotGo(_ *testing.T, m *machine.Machine) {
 }
 
 func testADeclaredPathIsNoSecret(t *testing.T, m *machine.Machine) {
+	m.Sh("umask 077; printf correct-horse >/dev/shm/word")
 	m.Declare(`file "/etc/broker/passwd" { content = "" }
+data "file" "word" { path = "/dev/shm/word" }
 command "password" {
-  run     = ["sh", "-c", "echo $1 >$0", "/etc/broker/passwd", sensitive("correct-horse")]
+  run     = ["sh", "-c", "echo $1 >$0", "/etc/broker/passwd", data.file.word.content]
   capture = true
 }
 `)

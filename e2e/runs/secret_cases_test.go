@@ -113,9 +113,9 @@ func otherSecretCases(address string) []secretCase {
 	for _, c := range [][2]string{
 		{`check "http" { url = "http://` + address + `/" }`, "url contains timeout"},
 		{`check "tcp" { address = "` + address + `" }`, "address timeout"},
-		{`check "command" { run = ["true"] }`, "run timeout description"},
+		{`check "command" { run = ["true"] }`, "run env timeout description"},
 		{`check "unit" { unit = "dbus" }`, "unit for"},
-		{`data "command" "x" { run = ["false"] }`, "run timeout default"},
+		{`data "command" "x" { run = ["false"] }`, "run env timeout default"},
 		{`data "file" "x" { path = "/gone" }`, "path default"},
 		{`data "http" "x" { url = "http://` + address + `/"` + sum + `}`, "url sha256 certificate timeout default"},
 		{`file "/srv/download" {` + sum + `}`, "source"},
@@ -125,7 +125,7 @@ func otherSecretCases(address string) []secretCase {
 		{`git "/srv/clone" { version = "main" }`, "source"},
 	} {
 		for name := range strings.FieldsSeq(c[1]) {
-			value, ok := map[string]string{"url": `"http` + gone, "source": `"https` + gone, "run": `["ls", "/SECRET"]`, "path": `"/SECRET"`}[name]
+			value, ok := map[string]string{"url": `"http` + gone, "source": `"https` + gone, "run": `["ls", "/SECRET"]`, "path": `"/SECRET"`, "env": `{ Word = "SECRET" }`}[name]
 			if !ok {
 				value = `"SECRET"`
 			}
@@ -152,6 +152,8 @@ func otherSecretCases(address string) []secretCase {
   env         = { Word = "SECRET" }
 }
 `,
+	}, secretCase{ // the scroll's own script puts the secret into an argument list, which the law must find
+		sample: "leaker", argument: "env", works: true, block: "command \"leaker\" {\n run = \"/bin/true $Word\"\n env = { Word = \"SECRET\" }\n}\n",
 	}, secretCase{
 		sample: "data-command", argument: "sensitive", setup: "echo SECRET >/root/token", block: "directory \"/srv/data\" {}\n", works: true,
 		data: "data \"command\" \"x\" {\n run = [\"sh\", \"-c\", \"cat /root/token >&2; false\"]\n sensitive = true\n default = \"\"\n}\n",

@@ -19,7 +19,7 @@ import (
 )
 
 // TestASensitiveValueShowsNowhere puts a secret into each text argument of each kind, and reads all that golem prints in
-// runs that work and that fail. If another user could read the secret in a file or an argument list, the plan has warned.
+// runs that work and that fail. If another user could read the secret in a file, the plan has warned. None reaches an argument list.
 func TestASensitiveValueShowsNowhere(t *testing.T) {
 	t.Parallel()
 	harness.NeedStrace(t)
@@ -62,7 +62,7 @@ func TestASensitiveValueShowsNowhere(t *testing.T) {
 		}
 		exposed = append(exposed, r.run(prepared)...)
 	}
-	for _, control := range []string{"file.content", "link.target", "command.undo"} {
+	for _, control := range []string{"file.content", "leaker.env"} {
 		if !slices.Contains(exposed, control) {
 			t.Errorf("the search does not find %s, only %v", control, exposed)
 		}
@@ -134,12 +134,13 @@ func (r *secretRound) traced(codes []int, args ...string) (a harness.Answer, pro
 
 // refused reports whether the round's only case cannot be planned. It reads that refusal in every format.
 func (r *secretRound) refused() bool {
-	if r.cases[0].works {
+	r.declare("")
+	plan := r.golem([]int{0, 1}, "plan", machine.Site)
+	if plan.Code == 0 {
 		return false
 	}
-	r.declare("")
-	if r.golem([]int{0, 1}, "plan", machine.Site).Code == 0 {
-		return false
+	if r.cases[0].works {
+		harness.Says(r.m.T, plan.Stderr, "has a secret, which every user of the host could read")
 	}
 	if r.golem([]int{0, 1}, "validate", "--json", machine.Site).Code == 0 { // the host refuses it, not the language
 		r.golem([]int{1}, "apply", "--auto-approve", "--json", machine.Site)
@@ -170,24 +171,11 @@ func (r *secretRound) run(prepared []string) (exposed []string) {
 	r.golem(ok, "state", "export")
 	r.golem(ok, "show")
 	r.golem(ok, "show", "--log")
-	codes := []int{0, 3}
-	if slices.ContainsFunc(r.cases, func(c secretCase) bool { return c.argument == "undo" && !c.works }) {
-		codes = append(codes, 1) // the plan refuses the missing program if no other glyph of the round could bring it
-	}
-	destroyed, undone := r.traced(codes, "destroy", "--auto-approve", "--json", "--name", "web")
-	if destroyed.Code != 0 { // an undo whose program is the bare secret
-		for _, c := range r.cases {
-			if c.argument == "undo" && !c.works {
-				r.golem(ok, "state", "forget", "command:"+strings.Split(c.block, `"`)[1])
-			}
-		}
-		r.golem(ok, "destroy", "--auto-approve", "--name", "web")
-		r.m.Sh("rm -rf /srv/plain")
-	}
+	_, undone := r.traced(ok, "destroy", "--auto-approve", "--json", "--name", "web")
 	places = append(places, strings.Split(programs+undone, "\n")...)
 	for _, c := range r.cases {
 		if at := slices.IndexFunc(places, func(place string) bool { return strings.Contains(place, c.secret()) }); at >= 0 {
-			if exposed = append(exposed, c.String()); !warned[c.String()] {
+			if exposed = append(exposed, c.String()); !warned[c.String()] && c.sample != "leaker" {
 				t.Errorf("%s is open without a warning: %.300s", c, places[at])
 			}
 		}

@@ -19,7 +19,7 @@ func TestAStringIsAShellLine(t *testing.T) {
 		machine.Rule{Name: "TheTwoSpellingsAreOneCommand", Test: testTheTwoSpellingsAreOneCommand},
 		machine.Rule{Name: "SeveralLinesStopAtTheFirstFailure", Test: testSeveralLinesStopAtTheFirstFailure},
 		machine.Rule{Name: "DrawnPathsAndValuesArriveAsOneWord", Test: testDrawnPathsAndValuesArriveAsOneWord},
-		machine.Rule{Name: "ThePlanWarnsOfShellWordsAndSecrets", Test: testThePlanWarnsOfShellWordsAndSecrets},
+		machine.Rule{Name: "ThePlanWarnsOfShellWordsAndSecrets", Test: testThePlanNamesShellWordsAndSecrets},
 	)
 }
 
@@ -82,11 +82,13 @@ func testDrawnPathsAndValuesArriveAsOneWord(t *testing.T, m *machine.Machine) {
 	m.Sh("! test -e /code && ! test -e /root/code && ! test -e code")
 }
 
-func testThePlanWarnsOfShellWordsAndSecrets(t *testing.T, m *machine.Machine) {
+func testThePlanNamesShellWordsAndSecrets(t *testing.T, m *machine.Machine) {
 	m.Declare(`command "a" { run = ["echo", "a=1", ">>", "/etc/x.conf"] }
-command "b" { run = "login ${sensitive("hunter2")}" }
 `)
 	plan := strings.Join(strings.Fields(m.Plan()), " ")
-	harness.SaysAll(t, plan, `runs echo a=1 ">>" /etc/x.conf`, `write run = "echo a=1 >> /etc/x.conf"`, `"run" is sensitive, but every user`)
-	harness.Hides(t, "hunter2", plan)
+	harness.SaysAll(t, plan, `runs echo a=1 ">>" /etc/x.conf`, `write run = "echo a=1 >> /etc/x.conf"`)
+	m.Declare(`command "b" { run = "login ${sensitive("hunter2")}" }`)
+	refusal := m.Golem(1, "plan", machine.Site).Stderr
+	harness.Says(t, refusal, `"run" has a secret`)
+	harness.Hides(t, "hunter2", refusal)
 }

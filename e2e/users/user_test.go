@@ -372,7 +372,8 @@ func TestUserDriftIsRepairedWithItsNumber(t *testing.T) {
 	harness.Says(t, m.Plan(), "· user:bob record home stays /srv/bob, group stays crew")
 	m.Apply()
 	harness.Says(t, m.Plan(), "No changes.")
-	m.Declare("variable \"note\" {\n  default = \"hush hush\"\n  sensitive = true\n}\ngroup \"crew\" {}\nuser \"bob\" { comment = var.note }\n")
+	m.Sh("umask 077; printf 'hush hush' >/dev/shm/note")
+	m.Declare("data \"file\" \"note\" { path = \"/dev/shm/note\" }\ngroup \"crew\" {}\nuser \"bob\" { comment = data.file.note.content }\n")
 	said := m.Plan() + m.Golem(0, "plan", "--json", machine.Site).Stdout
 	harness.Says(t, said, "~ user:bob change another comment")
 	said += m.Apply().Stdout + m.Plan("--destroy") + m.Golem(0, "plan", "--destroy", "--json", machine.Site).Stdout + m.Golem(0, "state", "show", "user:bob").Stdout

@@ -86,6 +86,8 @@ func TestAnOpenLineIsShownInAFileThatHasASecret(t *testing.T) {
 
 func TestAnOpenUndoShowsTheWordsThatItSharesWithASensitiveRun(t *testing.T) {
 	h := newBootedTree(t)
-	h.apply(block("command", "c", `run = ["put", "/c", sensitive("hunter-22")]`, `undo = ["take", "/c"]`))
+	for _, word := range []string{`"hunter-22"`, `sensitive("hunter-22")`} { // a secret that is marked later is not refused
+		h.apply(block("command", "c", `run = ["put", "/c", `+word+`]`, `undo = ["take", "/c"]`))
+	}
 	says(t, printed(t, plan.Style{}, h.plan("").Text), "runs its undo: take /c")
 }

@@ -70,22 +70,3 @@ func TestSensitiveDataIsHiddenInThePlanAndInMessages(t *testing.T) {
 	h.must(errors.Join(p.JSON(&text), p.Text(plan.NewPrinter(&text, plan.Style{}))))
 	hides(t, "the plan", text.String())
 }
-
-func TestAPlanWarnsOfASecretThatEveryUserCanRead(t *testing.T) {
-	run := block("command", "c", `run = ["put", "/c", sensitive("`+password+`")]`)
-	for _, c := range []struct{ rule, was, is, want string }{
-		{"the arguments of a command", "", run, "run"},
-	} {
-		t.Run(c.rule, func(t *testing.T) {
-			h := newBootedTree(t)
-			h.apply(c.was)
-			p := h.plan(c.is)
-			var arguments []string
-			for _, w := range p.Warnings {
-				arguments = append(arguments, w.Argument)
-				says(t, printed(t, plan.Style{}, p.Text), "Warnings "+w.Key+` "`+w.Argument+`" is sensitive, but every user`)
-			}
-			equal(t, "the arguments with a warning", strings.Join(arguments, " "), c.want)
-		})
-	}
-}

@@ -45,11 +45,12 @@ var DataKinds = []scrolls.DataKind{
 				Hint: `Write each word on its own: ["ssh", "-V"]. For a shell line, write ["sh", "-c", "…"].`,
 				Doc:  "The command and its arguments, without a shell.",
 			},
+			port.EnvAttr,
 			dataTimeout,
 		},
 		Identity: noIdentity,
 		Check: func(a scrolls.Attrs) []scrolls.Problem {
-			problems := port.CheckDuration(a, "timeout")
+			problems := append(port.CheckDuration(a, "timeout"), port.CheckEnv(a)...)
 			if run := dataArgumentsOf(a).run; len(run) == 0 || run[0] == "" {
 				problems = append(problems, scrolls.Problem{Attr: "run", Summary: "Command is empty", Detail: "The first word is the program."})
 			}
@@ -143,7 +144,10 @@ func ReadData(ctx context.Context, h *host.Host) func(g *scrolls.Glyph) (map[str
 		args, timeout := dataArgumentsOf(g.Attrs), port.Duration(g.Attrs, "timeout", dataTime)
 		switch g.Kind {
 		case "command":
-			return readCommand(ctx, h, args.run, timeout, port.Secret(g))
+			if len(g.Exposures) > 0 {
+				return nil, errors.New("its arguments have a secret; pass that in env")
+			}
+			return readCommand(ctx, h, host.Command{Argv: args.run, Env: port.Environ(g.Attrs), Timeout: timeout, Secret: port.Secret(g)})
 		case SecretKind:
 			return nil, errors.New("a secret needs the journal's key")
 		case NginxKind:
@@ -159,15 +163,16 @@ func ReadData(ctx context.Context, h *host.Host) func(g *scrolls.Glyph) (map[str
 }
 
 // readCommand runs a command and returns its output. Like a shell's $(…), it strips trailing line breaks.
-func readCommand(ctx context.Context, h *host.Host, argv []string, timeout time.Duration, isSensitive bool) (map[string]string, error) {
+func readCommand(ctx context.Context, h *host.Host, c host.Command) (map[string]string, error) {
 	if !h.Booted && h.Exec == nil {
 		return nil, errors.New("a command needs a live host, and this is a file tree")
 	}
-	out, err := h.Do(ctx, host.Command{Argv: argv, Timeout: timeout, Secret: isSensitive, MaxOutput: maxData})
+	c.MaxOutput = maxData
+	out, err := h.Do(ctx, c)
 	if errors.Is(err, host.ErrTooMuchOutput) {
 		return nil, fmt.Errorf("read what it printed: %w", errTooLarge)
 	}
-	if failed, ok := errors.AsType[*host.CommandError](err); ok && isSensitive {
+	if failed, ok := errors.AsType[*host.CommandError](err); ok && c.Secret {
 		failed.Message = "" // the output is sensitive, and the redactor does not know it yet
 	}
 	if err != nil {

@@ -161,8 +161,9 @@ var commandKind = scrolls.Kind{
 		{
 			Name: "run", Type: cty.List(cty.String), Required: true, Argv: true,
 			Hint: `Write each word on its own: ["nginx", "-t"]. For a shell line, write ["sh", "-c", "…"].`,
-			Doc:  "The command and its arguments, without a shell.",
+			Doc:  "The command and its arguments, without a shell.", Sensitive: "Pass a secret in env, as in env = { PASSWORD = var.password }.",
 		},
+		port.EnvAttr,
 		timeoutAttr,
 		monitorAttr,
 		descriptionAttr,
@@ -170,7 +171,7 @@ var commandKind = scrolls.Kind{
 	Canonical: withoutDescription,
 	Identity:  func(a scrolls.Attrs) []string { return argumentsOf(a).run },
 	Check: func(a scrolls.Attrs) []scrolls.Problem {
-		problems := port.CheckDuration(a, "timeout")
+		problems := append(port.CheckDuration(a, "timeout"), port.CheckEnv(a)...)
 		if run := argumentsOf(a).run; len(run) == 0 || run[0] == "" {
 			problems = append(problems, scrolls.Problem{Attr: "run", Summary: "Command is empty", Detail: "The first word is the program."})
 		}
@@ -323,7 +324,7 @@ func try(ctx context.Context, w *port.World, g *scrolls.Glyph) error {
 		return tryTLS(ctx, w.Host, tlsArgumentsOf(g.Attrs), timeout)
 	case "command":
 		_, err := w.Host.Do(ctx, host.Command{
-			Argv: args.run, ClipOutput: true, Secret: len(g.Secret) > 0, OwnLocale: true, Timeout: timeout, Description: Description(g),
+			Argv: args.run, Env: port.Environ(g.Attrs), ClipOutput: true, Secret: len(g.Secret) > 0, OwnLocale: true, Timeout: timeout, Description: Description(g),
 		})
 		return err
 	}
