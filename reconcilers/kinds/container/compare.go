@@ -132,8 +132,3 @@ func (c *container) restart() string {
 	}
 	return policy.Name
 }
-
-// isAnonymous reports whether the engine generated a volume's name. Such a volume is removed with its container.
-func isAnonymous(volume string) bool {
-	return len(volume) == 64 && strings.Trim(volume, "0123456789abcdef") == ""
-}

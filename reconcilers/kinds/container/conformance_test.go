@@ -3,6 +3,7 @@ package container_test
 import (
 	"cmp"
 	"maps"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -74,6 +75,9 @@ func newPods() *fake.Pods {
 // fingerprint lacks named volumes, which stay.
 func bootPods(b *laws.Bench) func() string {
 	pods := newPods()
+	if err := os.MkdirAll(b.Root+fake.EmptyVolumeDir, 0o755); err != nil {
+		b.T.Fatal(err)
+	}
 	laws.Programs(b.World.Host, func(c host.Command) (fake.Answer, bool, error) {
 		a, found := pods.Run(c.Argv...)
 		return a, found, nil

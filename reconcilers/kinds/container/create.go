@@ -57,7 +57,11 @@ func (o *operation) create(ctx context.Context, from image) (*container, error) 
 	for _, p := range args.ports {
 		argv = append(argv, "--publish="+p)
 	}
-	for _, m := range args.mounts {
+	inherited, err := o.volumeMounts(ctx, from.id)
+	if err != nil {
+		return nil, err
+	}
+	for _, m := range slices.Concat(args.mounts, inherited) {
 		argv = append(argv, "--mount="+m.option())
 	}
 	c := &container{Name: o.name}
@@ -65,7 +69,7 @@ func (o *operation) create(ctx context.Context, from image) (*container, error) 
 		argv = append(argv, "--network="+networks[0]) // the other networks are connected after the container is created
 		c.NetworkSettings.Networks = map[string]any{networks[0]: nil}
 	}
-	if err := checkEnv(g); err != nil {
+	if err := errors.Join(checkEnv(g), o.protectDatabase(ctx)); err != nil {
 		return nil, fmt.Errorf("make the container %s: %w", o.name, err)
 	}
 	env, clean, err := o.env(g)

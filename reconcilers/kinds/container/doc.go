@@ -8,7 +8,8 @@
 //   - kind.go declares and validates the arguments.
 //   - state.go reads the container's state. engine.go, inspect.go, list.go and version.go query podman or docker.
 //   - want.go plans a declared container, with the comparisons in compare.go. undeclare.go plans a container that was
-//     removed from the scroll. exposed.go warns if podman would store secrets in a world-readable file.
+//     removed from the scroll. exposed.go keeps podman from storing secrets in a world-readable file.
+//   - volumes.go hands anonymous volumes to a new container, and removes the empty ones.
 //   - choose_image.go selects the image for a rollback or for "apply --pull".
 //   - prepare.go checks that a new container's mounts, networks and image will exist. ports.go finds port conflicts.
 //   - enact.go applies the change, create.go creates a container, and rollback.go undoes a step.
@@ -28,7 +29,7 @@
 //     It never removes a container or network that somebody else created.
 //   - If golem replaces a container that it did not create, it renames this original to NAME.found ("sets it aside"),
 //     and the undo restores the name. The same holds for an image whose tag an archive overwrites.
-//   - Named volumes and directories of the host are never removed.
+//   - Named volumes, anonymous volumes with data, and directories of the host are never removed.
 //   - Sensitive variables never appear on a command line.
 //   - containerState, networkState and imageState are stored in journals, so their JSON must not change.
 //

@@ -82,6 +82,9 @@ func (containers) Enact(ctx context.Context, w *port.World, _ port.Store, c chan
 	if err == nil && there != nil {
 		err = o.settle(ctx, there, makes)
 	}
+	if err == nil && makes && !o.Reverse {
+		err = o.recordVolumes(ctx, there)
+	}
 	if err == nil {
 		err = o.settleAside(ctx)
 	}
@@ -191,13 +194,16 @@ func (o *operation) unpause(ctx context.Context, c *container) error {
 	return err
 }
 
-// remove removes a container that golem created, with its anonymous volumes.
+// remove removes a container that golem created, with those of its anonymous volumes that are empty.
 func (o *operation) remove(ctx context.Context, c *container) error {
 	if err := o.stop(ctx, c); err != nil && !isStuck(err) {
 		return err
 	}
 	o.all = slices.DeleteFunc(slices.Clone(o.all), func(other *container) bool { return other == c })
-	return o.e.do(ctx, "remove the container "+c.Name, "rm", "--force", "--volumes", c.ID)
+	if err := o.e.do(ctx, "remove the container "+c.Name, "rm", "--force", c.ID); err != nil {
+		return err
+	}
+	return o.removeEmptyVolumes(ctx, c)
 }
 
 // settle brings a container's restart policy, networks and run state to the target state.

@@ -22,8 +22,9 @@ var Kind = port.Kind{
 	Kind: scrolls.Kind{
 		Name: "container", Version: 1, LabelAttr: "name",
 		Doc: "A podman or docker container. golem compares only what you write. Containers cannot be changed, so for everything " +
-			"except `state` golem creates a new one in place of the old one. The old one's writable layer and anonymous volumes " +
-			"are lost; named volumes and directories of the host always stay. golem watches the new container for the policy's `stays_up`: " +
+			"except `state` golem creates a new one in place of the old one. The old one's writable layer is lost. " +
+			"Its anonymous volumes go to the new one, also in a rollback, unless `mounts` has something else at their paths. " +
+			"Named volumes and directories of the host always stay. golem watches the new container for the policy's `stays_up`: " +
 			"three seconds by default, and at least one. If it exits meanwhile, the glyph fails with its last lines, and the old container " +
 			"runs again. The leaf's checks come after that watch. golem does not wait for the image's own health check, so write a `check`.\n\n" +
 			"Each revision records the image's ID. A failed leaf and a rollback bring that image back without a registry: golem holds " +
@@ -44,8 +45,9 @@ var Kind = port.Kind{
 			"renamed `NAME.found`. It no longer starts with the host. Podman before 5.1 cannot change that, so golem then refuses " +
 			"to replace a container that podman starts with the host.\n\n" +
 			"Containers that golem created have the labels `golem.key`, `golem.cid` (of everything except `state`), `golem.make` " +
-			"and `golem.image`. When you remove the glyph from the scroll, golem's container is removed with its anonymous " +
-			"volumes, and so is the image that golem pulled for it, unless something else uses that. An adopted container that " +
+			"and `golem.image`. When you remove the glyph from the scroll, golem's container is removed, " +
+			"and so is the image that golem pulled for it, unless something else uses that. An anonymous volume stays if it holds data, " +
+			"and the plan names it. An adopted container that " +
 			"golem replaced comes back.",
 		Attrs: []scrolls.Attr{
 			{Name: "name", Type: cty.String, Doc: "The container's name. Defaults to the label."},
@@ -60,7 +62,11 @@ var Kind = port.Kind{
 				Name: "command", Type: cty.List(cty.String), Exposed: scrolls.InArguments, Hint: `Write each word on its own: ["serve", "--all"].`,
 				Doc: "The arguments for the image's entrypoint, or the command if it has none.",
 			},
-			{Name: "env", Type: cty.Map(cty.String), Doc: "Environment variables. Sensitive ones appear on no command line and in no output."},
+			{
+				Name: "env", Type: cty.Map(cty.String),
+				Doc: "Environment variables. Sensitive ones appear on no command line and in no output. Podman 4.8 and later stores them in its " +
+					"`db.sql`, so golem gives that file mode 0600, which no undo changes back.",
+			},
 			{
 				Name: "mounts", Exposed: scrolls.InArguments, TypeText: "list of { source or volume, target, read_only }",
 				Type: cty.List(cty.ObjectWithOptionalAttrs(

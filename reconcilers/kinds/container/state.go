@@ -37,6 +37,7 @@ type (
 )
 
 // A reconciler extends single.Reconciler so that an undo stops containers first and removes pulled images (rollback.go).
+// It also reports the volumes that stay (volumes.go), and readable secrets (exposed.go).
 type reconciler struct {
 	single.Reconciler[containerState]
 }
@@ -67,6 +68,9 @@ type containerState struct {
 	// Tag is set if creating the container also points the declared tag at another image. Drift detection ignores both.
 	Image string  `json:"image,omitempty"`
 	Tag   tagMove `json:"tag,omitzero"`
+	// Volumes are the container's anonymous volumes, or those that a new container gets from its predecessor. The journals of
+	// golem 1.6 and older lack them. Drift detection ignores them.
+	Volumes volumes `json:"volumes,omitempty"`
 }
 
 func (s containerState) There() bool { return s.ID != "" || s.Make != "" }
@@ -93,7 +97,7 @@ type containers struct{}
 
 // Compared returns the state without the fields that comparisons ignore.
 func (containers) Compared(s containerState) any {
-	s.Restart, s.AsideLeaves, s.Image, s.Tag = "", nil, "", tagMove{}
+	s.Restart, s.AsideLeaves, s.Image, s.Tag, s.Volumes = "", nil, "", tagMove{}, nil
 	return s
 }
 
@@ -141,7 +145,7 @@ func (containers) Look(ctx context.Context, w *port.World, resource string) (con
 	}
 	if c != nil {
 		s.ID, s.Make, s.Running, s.Paused, s.Networks = c.ID, c.mark(), c.up(), c.State.Paused, c.networks()
-		s.Image = strings.TrimPrefix(c.Image, "sha256:")
+		s.Image, s.Volumes = strings.TrimPrefix(c.Image, "sha256:"), c.anonymousVolumes()
 		if policy := c.restart(); s.Make == "" && policy != "no" {
 			s.Restart = policy
 		}

@@ -17,7 +17,10 @@ func (containers) Undeclare(ctx context.Context, w *port.World, v view) (target,
 	}
 	to := t.undeclare()
 	to.SawBeyond = t.hasNetworks()
-	return to, nil
+	if !to.Forget {
+		to.KeptData, err = t.e.keptVolumes(ctx, t.name, v.Now, to.To, v.Glyph)
+	}
+	return to, err
 }
 
 func (t *turn) undeclare() target {
@@ -57,7 +60,7 @@ func (t *turn) undeclare() target {
 		if kept := mountNames(v.Glyph); kept != "" {
 			to.Reason += "; what is in " + kept + " stays"
 		}
-		to.Irreversible = []string{t.lost()}
+		to.Irreversible = []string{lostLayer}
 	}
 	return to
 }

@@ -91,6 +91,7 @@ func (containers) Want(ctx context.Context, w *port.World, v view) (target, erro
 	}
 	if err == nil {
 		t.warnOfBoot(ctx)
+		t.to.KeptData, err = t.e.keptVolumes(ctx, t.name, v.Now, t.to.To, v.Old)
 	}
 	return t.to, err
 }
@@ -128,7 +129,9 @@ func (t *turn) makeNew(ctx context.Context) (string, error) {
 		return "", refuse("image", "Image not found", "%s has no image with the id %s, and by its id none can be pulled. "+
 			"Write its name, with @sha256: and its digest if it has to be that very one", t.e.name, shortID(strings.TrimPrefix(image, "sha256:")))
 	}
-	if err := t.warnOfEnv(ctx); err != nil {
+	protection, protectionErr := t.describeProtection(ctx)
+	inherited, err := t.inheritVolumes(ctx)
+	if err := cmp.Or(protectionErr, err); err != nil {
 		return "", err
 	}
 	note, text := t.planImage(id), "made"
@@ -144,7 +147,7 @@ func (t *turn) makeNew(ctx context.Context) (string, error) {
 	if command := t.args.command; len(command) > 0 && !slices.Contains(g.Secret, "command") {
 		text += ": " + host.CommandText(command)
 	}
-	text = port.JoinReasons(text, note)
+	text = port.JoinReasons(text, note, inherited, protection)
 	if busy := busyPorts(t.w.Host, g, t.now); len(busy) > 0 && t.runs() {
 		text += "; " + port.NounNames("port", busy) + " of the host is in use now"
 	}
@@ -235,7 +238,7 @@ func (t *turn) replace(ctx context.Context) error {
 	}
 	made, err := t.makeNew(ctx)
 	t.to.Reason = "a new container replaces the old one (" + cmp.Or(phrases.AndList(changedAttrs(t.v.Old, t.v.Glyph)), "image") + "): " + made
-	t.to.Irreversible, t.to.Destroys = append(t.to.Irreversible, t.lost()), true
+	t.to.Irreversible, t.to.Destroys = append(t.to.Irreversible, lostLayer), true
 	return err
 }
 
@@ -292,7 +295,7 @@ func (t *turn) restoreOriginal() {
 	t.to.Reason = fmt.Sprintf("%s, which golem found, is as declared now: it gets its name back", asideName(t.name))
 	if t.isOwn() {
 		t.to.Reason += ", and golem's own is removed"
-		t.to.Irreversible, t.to.Destroys = []string{t.lost()}, true
+		t.to.Irreversible, t.to.Destroys = []string{lostLayer}, true
 	}
 }
 
@@ -325,24 +328,8 @@ func (t *turn) addedNetworks() []string {
 	return lists.Without(networksOf(t.v.Old), t.v.Found.Networks)
 }
 
-// lost describes the data that removing golem's container destroys.
-func (t *turn) lost() string {
-	volumes := 0
-	if t.now != nil {
-		for _, m := range t.now.Mounts {
-			if m.Type == "volume" && isAnonymous(m.Name) {
-				volumes++
-			}
-		}
-	}
-	switch volumes {
-	case 0:
-		return "its writable layer is lost"
-	case 1:
-		return "its writable layer and its anonymous volume are lost"
-	}
-	return fmt.Sprintf("its writable layer and its %d anonymous volumes are lost", volumes)
-}
+// lostLayer describes the data that removing golem's container destroys.
+const lostLayer = "its writable layer is lost"
 
 // warnOfBoot warns in the plan if podman will not start the container at boot, despite its restart policy.
 func (t *turn) warnOfBoot(ctx context.Context) {

@@ -2,6 +2,7 @@ package applytest
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -37,6 +38,9 @@ func NewPodHost(t Cleaner) *PodHost {
 	t.Cleanup(l.Remove)
 	h := PodHostAt(l)
 	h.T = t
+	if err := os.MkdirAll(l.RootDir+fake.EmptyVolumeDir, 0o755); err != nil {
+		t.Fatalf("make the volumes' directory: %v", err)
+	}
 	for _, engine := range []string{"podman", "docker"} {
 		h.Change(engine, func(e *fake.Engine) {
 			for n, name := range []string{"app:1", "app:2", "app:3", "app:4"} {

@@ -73,24 +73,8 @@ func (r *podRun) network(c *Container) error {
 	return nil
 }
 
-// makeVolumes creates a new container's missing named volumes, and its image's anonymous volume.
-func (r *podRun) makeVolumes(c *Container, i *Image) {
-	for _, m := range c.Mounts {
-		if rest, ok := strings.CutPrefix(m, "type=volume,source="); ok {
-			volume, _, _ := strings.Cut(rest, ",")
-			if _, there := r.e.Volumes[volume]; !there {
-				r.e.Volumes[volume] = false
-			}
-		}
-	}
-	if i.Volume {
-		c.Anonymous = r.id()
-		r.e.Volumes[c.Anonymous] = true
-	}
-}
-
 // change simulates start, stop, pause, unpause, rename and rm.
-func (r *podRun) change(verb string, words []string, force bool) error {
+func (r *podRun) change(verb string, words []string, options map[string][]string) error {
 	c := r.find(words[0])
 	if c == nil {
 		return r.refused(words[0], "start", "none")
@@ -121,11 +105,11 @@ func (r *podRun) change(verb string, words []string, force bool) error {
 		}
 		c.Name = words[1]
 	case "rm":
-		if c.Running && !force {
+		if c.Running && options["force"] == nil {
 			return r.refused(c.Name, "rm", "web")
 		}
-		if delete(r.e.Containers, c.ID); c.Anonymous != "" {
-			delete(r.e.Volumes, c.Anonymous)
+		if delete(r.e.Containers, c.ID); options["volumes"] != nil && c.Anonymous != "" && !r.isMounted(c.Anonymous) {
+			return r.removeVolume(c.Anonymous)
 		}
 	}
 	return nil

@@ -40,7 +40,7 @@ func podArgs(args []string, stop bool) (map[string][]string, []string) {
 
 func (r *podRun) act(args []string) (string, error) {
 	verb, rest := args[0], args[1:]
-	if verb == "image" || verb == "network" {
+	if verb == "image" || verb == "network" || verb == "volume" {
 		verb, rest = verb+" "+args[1], args[2:]
 	}
 	options, words := podArgs(rest, verb == "create")
@@ -51,6 +51,8 @@ func (r *podRun) act(args []string) (string, error) {
 		return inspectEach(r, words, r.find, r.tell, "inspect", "--type", "container", "none")
 	case "image inspect":
 		return r.inspectImage(strings.Join(options["format"], ""), words[0])
+	case "volume inspect":
+		return r.mountpoint(words[0])
 	case "images":
 		return r.listTags(), nil
 	case "network ls":
@@ -75,7 +77,9 @@ func (r *podRun) act(args []string) (string, error) {
 	case "create":
 		return r.create(options, words)
 	case "start", "stop", "rename", "rm", "pause", "unpause":
-		return "", r.change(verb, words, len(options["force"]) > 0)
+		return "", r.change(verb, words, options)
+	case "volume rm":
+		return "", r.removeVolume(words[0])
 	case "update":
 		r.find(words[0]).Restart = options["restart"][0]
 		return words[0] + "\n", nil

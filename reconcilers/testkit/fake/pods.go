@@ -33,6 +33,7 @@ type Engine struct {
 	Containers map[string]*Container // by id
 	Networks   map[string]*Network   // by name
 	Volumes    map[string]bool       // by name; true for anonymous ones
+	Rows       map[string]string     // the data in each volume, by its name
 	Images     map[string]*Image     // by id
 	// Registry has the images that can be pulled, by name.
 	Registry map[string]*Image
@@ -92,7 +93,7 @@ func (p *Pods) memory() *podMemory {
 		if m.Engines[name] == nil {
 			m.Engines[name] = &Engine{
 				Containers: map[string]*Container{}, Volumes: map[string]bool{}, Images: map[string]*Image{}, Registry: map[string]*Image{},
-				Networks: map[string]*Network{},
+				Networks: map[string]*Network{}, Rows: map[string]string{},
 			}
 			for i, own := range ownNetworks[name] {
 				m.Engines[name].Networks[own] = &Network{ID: fmt.Sprintf("%064x", i+1), Name: own, Driver: drivers[own]}
@@ -155,10 +156,11 @@ func (p *Pods) Print() string {
 			lines = append(lines, fmt.Sprintf("%s network %s %s %s %s %s %v %v %v", engine, n.Name, id, n.Driver, n.Subnet, n.Gateway, n.Internal, labels, n.Options))
 		}
 		for name, anonymous := range e.Volumes {
+			rows := e.Rows[name]
 			if anonymous {
 				name = "-"
 			}
-			lines = append(lines, fmt.Sprintf("%s volume %s", engine, name))
+			lines = append(lines, strings.TrimSpace(fmt.Sprintf("%s volume %s %s", engine, name, rows)))
 		}
 		for id, i := range e.Images {
 			lines = append(lines, fmt.Sprintf("%s image %s %v", engine, id, slices.Sorted(slices.Values(i.Names))))

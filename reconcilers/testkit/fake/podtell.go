@@ -21,6 +21,8 @@ func (r *podRun) ps(options map[string][]string) string {
 			switch what {
 			case "network":
 				shows = shows && slices.Contains(c.Networks, value)
+			case "volume":
+				shows = shows && c.mounts(value)
 			case "ancestor":
 				i := r.image(value)
 				shows = shows && i != nil && c.Image == i.ID
@@ -160,6 +162,10 @@ func (r *podRun) inspectImage(format, name string) (string, error) {
 		return jsonText([]any{map[string]any{"Id": r.sha(i.ID), "RepoDigests": digests}}), nil
 	case format == "{{.Id}}":
 		return r.sha(i.ID) + "\n", nil
+	case format == "{{json .Config.Volumes}}" && i.Volume:
+		return `{"/data":{}}` + "\n", nil
+	case format == "{{json .Config.Volumes}}":
+		return "null\n", nil
 	case format == "{{json .RepoTags}}":
 		return jsonText(i.Names) + "\n", nil
 	}

@@ -52,13 +52,13 @@ func TestSensitiveEnvironmentAppearsOnNoCommandLine(t *testing.T) {
 }
 
 // podman 5.4.2 was seen to make its database with mode 0644, in directories with 0755; 4.3.1 makes none.
-func TestThePlanWarnsIfPodmanWouldStoreSecretsInAWorldReadableDatabase(t *testing.T) {
+func TestPodmansDatabaseIsClosedBeforeASecretEntersIt(t *testing.T) {
 	const storage = "/var/lib/containers/storage"
 	for name, c := range map[string]struct {
-		engine       string
-		secret       []string
-		dir, db      os.FileMode
-		wantsWarning bool
+		engine   string
+		secret   []string
+		dir, db  os.FileMode
+		isClosed bool
 	}{
 		"open":             {"podman", []string{"env"}, 0o755, 0o644, true},
 		"closed file":      {"podman", []string{"env"}, 0o755, 0o600, false},
@@ -79,11 +79,42 @@ func TestThePlanWarnsIfPodmanWouldStoreSecretsInAWorldReadableDatabase(t *testin
 			}
 			g := applytest.Container("web", "app:2", "env", map[string]any{"WORD": "hush hush"}, "engine", c.engine)
 			g.Secret = c.secret
+			want := c.db
+			if c.isClosed {
+				want = 0o600
+			}
+			wantMode := func() {
+				if st, err := os.Stat(dir + "/db.sql"); c.db != 0 && (err != nil || st.Mode().Perm() != want) {
+					t.Errorf("the database is %v, %v; want the mode %o", st.Mode(), err, want)
+				}
+			}
+			beforeCommand(h, "create", wantMode)
 			said := applytest.PlanText(t, h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("one", g))).Plan)
-			if strings.Contains(said, storage+"/db.sql") != c.wantsWarning {
+			if strings.Contains(said, storage+"/db.sql") != c.isClosed {
 				t.Errorf("the plan says:\n%s", said)
 			}
+			h.MustApply(t, nil)
+			wantMode()
 		})
+	}
+}
+
+func TestASecretThatAnEarlierGolemLeftInPodmansDatabaseIsAHarm(t *testing.T) {
+	const file = "/var/lib/containers/storage/db.sql"
+	h := applytest.NewPodHost(t)
+	g := applytest.Container("web", "app:2", "env", map[string]any{"WORD": "hush hush"})
+	g.Secret = []string{"env"}
+	h.MustApply(t, applytest.Once(g))
+	h.WriteFile(t, file, "hush hush")
+	p, _, err := h.Planned(applytest.Once(g), "run")
+	if err != nil || !p.Empty() || len(p.LeftHarms) != 1 {
+		t.Fatalf("got %v, and the plan %+v", err, p)
+	}
+	applytest.Says(t, p.LeftHarms[0].Cures[0], `file "`+file+`" { mode = "0600" }`)
+	cured := applytest.Once(applytest.Glyph("file", scrolls.Attrs{"path": file, "mode": "0600"}), g)
+	h.MustApply(t, cured)
+	if p, _, err = h.Planned(cured, "run"); err != nil || len(p.LeftHarms) > 0 {
+		t.Errorf("got %v, and the plan %+v", err, p)
 	}
 }
 

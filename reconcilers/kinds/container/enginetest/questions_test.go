@@ -33,8 +33,9 @@ func TestARunMakesNoUnnecessaryEngineCalls(t *testing.T) {
 				{"create", pods(1, "app:1"), "ps, network ls, network inspect, image inspect, version; network inspect, network create; " +
 					"ps, image inspect, network inspect, create, start, inspect, inspect"},
 				{"nothing", pods(1, "app:1"), "inspect, network inspect"},
-				{"replace", pods(1, "app:2"), "inspect, network inspect, image inspect, version; " +
-					"inspect, image inspect, network inspect, stop, rename, create, start, inspect, inspect, images, tag, rm"},
+				{"replace", pods(1, "app:2"), "inspect, network inspect, image inspect, volume inspect, version; " + // only app:1 has a VOLUME
+					"inspect, image inspect, volume inspect, network inspect, stop, rename, volume inspect, image inspect, create, start, " +
+					"inspect, inspect, images, tag, rm, ps, volume inspect, volume rm"},
 				{"remove", nil, "inspect, network inspect, ps; inspect, stop, rm, inspect, version; image inspect, image inspect, rmi; " +
 					"network inspect, ps, network rm, network inspect"},
 				{"create several", pods(4, "app:1"), ""},
@@ -48,7 +49,7 @@ func TestARunMakesNoUnnecessaryEngineCalls(t *testing.T) {
 						continue
 					}
 					verb := words[1]
-					if slices.Contains([]string{"network", "image"}, verb) {
+					if slices.Contains([]string{"network", "image", "volume"}, verb) {
 						verb += " " + words[2]
 					}
 					verbs = append(verbs, verb)
