@@ -115,7 +115,8 @@ func (*checkpointError) Retryable() bool { return false }
 
 // Hint returns advice for the user.
 func (*checkpointError) Hint() string {
-	return "nothing has migrated; mend that and apply again, or go on without a way back: golem apply --no-checkpoint"
+	return "nothing has migrated; mend that and apply again, or go on without a way back: write " + checkpoint.OptOut +
+		", or run golem apply --no-checkpoint"
 }
 
 // takeCheckpointsBefore takes the checkpoints of the turns whose kinds leave that to the engine.

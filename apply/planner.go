@@ -171,7 +171,7 @@ func (pl *planner) buildPlan(ctx context.Context, w *port.World, snap *state.Sna
 	p, err := plan.Make(plan.Input{
 		Context: ctx,
 		Scroll:  pl.Scroll, Policies: pl.Policies, Lineage: pl.Lineage, Source: pl.Run.Source, Host: pl.HostName, Snapshot: snap, World: w,
-		NoObserve: pl.NoObserve, Choice: pl.Choice, Back: target.Back(),
+		NoObserve: pl.NoObserve, Choice: pl.Choice, Back: target.Back(), History: pl.Journal,
 	})
 	if err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/data/history"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/room"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -30,7 +31,7 @@ func (pl *planner) listCheckpoints() {
 			if upgrade, isUpgrade := t.Work.(port.UpgradeWork); isUpgrade {
 				pl.listUpgradeCheckpoints(t, upgrade)
 			}
-			if len(t.Set) == 0 || !checkpoint.IsWanted(pl.World, t.Set[0]) {
+			if !mayHaveCheckpoint(pl.World, t) {
 				continue
 			}
 			if err := pl.listCheckpoint(leaf.Path, t); err != nil {
@@ -49,17 +50,72 @@ func (pl *planner) listCheckpoint(leaf string, t *port.Turn) error {
 		return nil
 	}
 	set, mayMigrate, err := DataOf(ctx, w, t)
-	if err == nil {
-		err = backup.CheckDatabases(ctx, w, set)
-	}
-	if err != nil || (!mayMigrate && !isTriggered) {
+	isFound := !checkpoint.IsWritten(t.Set[0])
+	if err != nil || (isFound && len(set.Items) == 0) {
 		return err
 	}
-	set.Services = append(set.Services, checkpoint.ServicesFor(key, GlyphsOfLeaf(pl.Scroll, leaf))...)
-	return pl.listCopy(key, leaf, set)
+	if err = backup.CheckDatabases(ctx, w, set); err == nil && (mayMigrate || isTriggered) {
+		set.Services = append(set.Services, checkpoint.ServicesFor(key, GlyphsOfLeaf(pl.Scroll, leaf))...)
+		err = pl.listCopy(key, leaf, set)
+	}
+	unknown, isUnknown := errors.AsType[*port.AttrError](err)
+	switch {
+	case room.IsLacking(err) && !mayMigrate && pl.runsForUpdate(t.Set[0]):
+		pl.refused = append(pl.refused, newRefusal(pl.Scroll, pl.plan.secrets, t.Set[0], pl.lackOfCheckpoint(leaf, err)))
+	case room.IsLacking(err) && !mayMigrate: // if the command runs, its checkpoint fails before anything migrates
+	case room.IsLacking(err):
+		t.Harms = append(t.Harms, pl.lackOfCheckpoint(leaf, err))
+	case isFound && isUnknown:
+		t.Harms = append(t.Harms, pl.lackOfCheckpoint(leaf, unknown.Err))
+	default:
+		return err
+	}
+	return nil
 }
 
-// listCopy adds the checkpoint of a glyph's data to the plan.
+// runsForUpdate reports whether a trigger certainly runs a command, because the run creates or changes another glyph.
+func (pl *planner) runsForUpdate(g *scrolls.Glyph) bool {
+	var causes []scrolls.Key
+	for _, d := range pl.plan.Due {
+		if d.Glyph.Key == g.Key && d.runsCommand() && g.Attrs["onlyif"] == nil {
+			causes = append(causes, d.Because...)
+		}
+	}
+	updatesCause := func(t *port.Turn) bool {
+		return slices.ContainsFunc(t.Set, func(other *scrolls.Glyph) bool {
+			return slices.Contains(causes, other.Key) && createsOrChanges(t, other)
+		})
+	}
+	for _, leaf := range pl.plan.Leaves {
+		if slices.ContainsFunc(leaf.Turns, updatesCause) {
+			return true
+		}
+	}
+	return false
+}
+
+// lackOfCheckpoint returns the harm of an update whose data golem cannot copy.
+func (pl *planner) lackOfCheckpoint(leaf string, cause error) port.Harm {
+	h := port.Harm{
+		Argument: checkpoint.Argument, What: "the update may migrate data, and golem cannot take a checkpoint: " + cause.Error(),
+		Cures: []string{checkpoint.OptOut + " # update without a way back"},
+	}
+	if slices.ContainsFunc(pl.Scroll.Leaves, func(l *scrolls.Leaf) bool { return l.Path == leaf && l.InModule }) {
+		h.Where = "in the block that uses the module"
+	}
+	return h
+}
+
+// extraCheckpoints returns the checkpoints that a run deletes if it needs their room.
+func (pl *planner) extraCheckpoints() ([]*checkpoint.Checkpoint, error) {
+	if pl.History == nil {
+		return nil, nil
+	}
+	r, err := history.ReadRetention(pl.History, checkpoint.StoreOn(pl.World.Host))
+	return r.Extras, err
+}
+
+// listCopy adds the checkpoint of a glyph's data to the plan. It then fails if the disks lack room for that.
 func (pl *planner) listCopy(key scrolls.Key, leaf string, set port.DataSet) error {
 	ctx, w := pl.Context, pl.World
 	change := port.CheckpointChange{Key: key, Leaf: leaf, Action: port.CheckpointTake, Data: []port.SizedData{}, Stays: []string{}, Stops: []string{}}
@@ -78,7 +134,10 @@ func (pl *planner) listCopy(key scrolls.Key, leaf string, set port.DataSet) erro
 		}
 	}
 	pl.plan.Checkpoints = append(pl.plan.Checkpoints, change)
-	return nil
+	if c == nil {
+		return nil
+	}
+	return store.CheckRoomWithout(c, pl.extraCheckpoints)
 }
 
 // GlyphsOfLeaf returns the glyphs that a scroll declares in one leaf.

@@ -14,6 +14,7 @@ import (
 	"golem/internal/phrases"
 	"golem/plan/firstboot"
 	"golem/reconcilers/data/checkpoint"
+	"golem/reconcilers/data/history"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/due"
 	"golem/reconcilers/system/facts"
@@ -33,9 +34,10 @@ type Input struct {
 	Host      string // the host's name, for display
 	Snapshot  *state.Snapshot
 	World     *port.World
-	NoObserve bool    // do not look for drift (--no-observe)
-	Choice    *Choice // the selected part of the scroll; nil selects everything
-	Back      *Back   // the target of a rollback; nil for any other run
+	History   history.Journal // tells which checkpoints a run may delete to make room; may be nil
+	NoObserve bool            // do not look for drift (--no-observe)
+	Choice    *Choice         // the selected part of the scroll; nil selects everything
+	Back      *Back           // the target of a rollback; nil for any other run
 }
 
 // Back is the target of a rollback.
@@ -81,6 +83,7 @@ type planner struct {
 	warnedAttrs map[string]bool // key and argument pairs that already have a warning about an exposed secret
 
 	problems problems
+	refused  []error // the refusals that do not depend on a change of their own glyphs
 }
 
 // Make computes a plan. Glyphs that cannot be applied on this host are reported as diagnostics in the error, and those

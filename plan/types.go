@@ -47,13 +47,18 @@ func FiresInRollback(g *scrolls.Glyph) bool {
 	return fires != nil && fires(g)
 }
 
-// DataOf returns the data of t's glyph, if that wants a checkpoint. Otherwise the set has no key.
+// DataOf returns the data of t's glyph, if that may get a checkpoint. Otherwise the set has no key.
 func DataOf(ctx context.Context, w *port.World, t *port.Turn) (set port.DataSet, mayMigrate bool, _ error) {
-	dataOf := port.TypeOf(t.Sort).Data.DataOf
-	if dataOf == nil || len(t.Set) == 0 || !checkpoint.IsWanted(w, t.Set[0]) {
+	if !mayHaveCheckpoint(w, t) {
 		return set, false, nil
 	}
-	return dataOf(ctx, w, t)
+	return port.TypeOf(t.Sort).Data.DataOf(ctx, w, t)
+}
+
+// mayHaveCheckpoint reports whether t's glyph names data to copy, or leaves that to its kind.
+func mayHaveCheckpoint(w *port.World, t *port.Turn) bool {
+	hasData := len(t.Set) > 0 && port.TypeOf(t.Sort).Data.DataOf != nil
+	return hasData && (checkpoint.IsWanted(w, t.Set[0]) || (t.Acts && checkpoint.FindsData(w, t.Set[0])))
 }
 
 // checkEarlierCode fails if a rollback's change cannot restore the version that a checkpoint's data belongs to.

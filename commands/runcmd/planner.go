@@ -200,7 +200,7 @@ func (pl *planner) plan(ctx context.Context, g goal) (*plan.Plan, error) {
 func (pl *planner) planFromSnapshot(ctx context.Context, g goal, journal *state.Reader, snap *state.Snapshot) (*plan.Plan, error) {
 	in := plan.Input{
 		Context: ctx, Scroll: g.desiredScroll(), Policies: g.policies, Lineage: g.lineage, Host: facts.Hostname(pl.env.Host), Snapshot: snap,
-		NoObserve: pl.opts.noObserve, Choice: pl.opts.choice(),
+		NoObserve: pl.opts.noObserve, Choice: pl.opts.choice(), History: journal,
 	}
 	if g.scroll != nil {
 		in.Source = g.scroll.Source

@@ -86,7 +86,7 @@ func refusesBadInput(t *testing.T, m *machine.Machine) {
 
 	m.Sh("head -c 5m /dev/urandom >/srv/small/data/large")
 	declareMigration(m, "echo 2 >/srv/small/data/schema", "/srv/small/data")
-	harness.SaysAll(t, m.ApplyFails(3), "there is no room in /srv/small/.golem-checkpoints", "--no-checkpoint")
+	harness.SaysAll(t, m.ApplyFails(1), "there is no room in /srv/small/.golem-checkpoints", "checkpoint = []")
 	m.Holds("/srv/small/data/schema", "1\n")
 	m.Apply("--no-checkpoint")
 	m.Holds("/srv/small/data/schema", "2\n")

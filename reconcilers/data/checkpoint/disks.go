@@ -80,6 +80,18 @@ func (s Store) chooseToFree(lack *room.Error, extras []*Checkpoint) (chosen []*C
 	return chosen, freed, nil
 }
 
+// CheckRoomWithout is CheckRoomFor for a run that may first delete some extra checkpoints. It calls extras only if room is lacking.
+func (s Store) CheckRoomWithout(c *Checkpoint, extras func() ([]*Checkpoint, error)) (err error) {
+	if err := s.CheckRoomFor(c); !room.IsLacking(err) {
+		return err
+	}
+	m := &Move{}
+	if m.Extras, err = extras(); err != nil {
+		return err
+	}
+	return s.checkRoomForMove(m, demandOf(c))
+}
+
 // checkRoomForMove is checkRoom for a move, which may use the room of its Extras. It sets the move's Evicted.
 func (s Store) checkRoomForMove(m *Move, needed demand) error {
 	m.Evicted = nil

@@ -20,6 +20,20 @@ func IsWanted(w *port.World, g *scrolls.Glyph) bool {
 	return len(port.Strings(g.Attrs, Argument)) > 0 && !w.RollsBack && !w.Host.SkipsCheckpoints
 }
 
+// OptOut is the line with which a glyph gets no checkpoint.
+const OptOut = Argument + " = []"
+
+// IsWritten reports whether a glyph has the argument, even as an empty list.
+func IsWritten(g *scrolls.Glyph) bool { return g.Attrs[Argument] != nil }
+
+// FindsData reports whether a run copies the data that a glyph's kind can find, because the glyph lacks the argument.
+func FindsData(w *port.World, g *scrolls.Glyph) bool { return !IsWritten(g) && CopiesFoundData(w) }
+
+// CopiesFoundData reports whether a run takes checkpoints that no glyph has asked for.
+func CopiesFoundData(w *port.World) bool {
+	return !w.RollsBack && !w.Host.SkipsCheckpoints && w.Host.Checkpoints != ""
+}
+
 // An Entry is one element of the argument. It names a path, a database, or a volume with a path inside it.
 type Entry struct {
 	Text       string // as written, without the "!"

@@ -156,14 +156,16 @@ func (d demand) add(dir string, p Part) {
 }
 
 // CheckRoomFor fails if the disks lack room for the copies of some surveyed checkpoints.
-func (s Store) CheckRoomFor(all ...*Checkpoint) error {
+func (s Store) CheckRoomFor(all ...*Checkpoint) error { return s.checkRoom(demandOf(all...)) }
+
+func demandOf(all ...*Checkpoint) demand {
 	needed := demand{}
 	for _, c := range all {
 		for _, p := range c.Parts {
 			needed.add(p.Home, p)
 		}
 	}
-	return s.checkRoom(needed)
+	return needed
 }
 
 func (s Store) checkRoom(d demand) error {
