@@ -26,6 +26,8 @@ type application struct {
 	// byUpgrade is set if golem upgrade changes the version, and not the scroll.
 	byUpgrade               bool
 	hasCheckpoint, hasCheck bool
+	// isFound is set if golem finds the data, so that only an empty list prevents a checkpoint.
+	isFound bool
 }
 
 func programOf(version int, script string) string {
@@ -42,7 +44,7 @@ func withDbconfig(m *machine.Machine, name string) *application {
 	script := func(kind string) string {
 		return fmt.Sprintf(". /usr/share/debconf/confmodule\n. /usr/share/dbconfig-common/dpkg/%s.pgsql\ndbc_go %s \"$@\"\n", kind, own)
 	}
-	return &application{m: m, name: name, data: "database:" + own, release: func(version int) machine.Package {
+	return &application{m: m, name: name, isFound: true, data: "database:" + own, release: func(version int) machine.Package {
 		sql := "/usr/share/dbconfig-common/data/" + own
 		p := machine.Package{
 			Name: name, Version: fmt.Sprint(version), Depends: "dbconfig-pgsql", Config: script("config"), Postinst: script("postinst"),
@@ -91,8 +93,11 @@ func (a *application) declare(version int) {
 	if !a.byUpgrade {
 		text += fmt.Sprintf("version = \"%d\"\nallow_downgrade = true\n", version)
 	}
-	if a.hasCheckpoint {
+	if a.hasCheckpoint && !a.isFound {
 		text += fmt.Sprintf("checkpoint = [%q]\n", a.data)
+	}
+	if !a.hasCheckpoint && a.isFound {
+		text += "checkpoint = []\n"
 	}
 	text += "}\n"
 	if !a.byUpgrade {
@@ -225,7 +230,7 @@ func TestAPackageWithDbconfigGoesBackWithItsRowsOrStays(t *testing.T) {
 		before := len(a.dumps())
 		failed, good, regretted := a.endsOnTheVersionThatRuns()
 		for _, said := range []string{failed, good} {
-			harness.SaysAll(t, machine.PlanSection(said, "Cannot be undone"), "may convert its data", "dbconfig-common", "checkpoint")
+			same(t, "the warnings and checkpoints", machine.PlanSection(said, "Cannot be undone")+machine.PlanSection(said, "Checkpoints"), "")
 		}
 		harness.Says(t, machine.PlanSection(regretted, "Cannot be undone"), "may be converted")
 		dumps := a.dumps()
@@ -361,7 +366,7 @@ func upgradesTheOthers(t *testing.T, a *application) {
 	m.Repo(broken, tool("2"))
 	said := m.Golem(3, "upgrade", "--auto-approve").Stdout
 	t.Log(said)
-	harness.SaysAll(t, said, "there is no room in /srv/small/.golem-checkpoints", "--no-checkpoint")
+	harness.SaysAll(t, said, "there is no room in /srv/small/.golem-checkpoints", "checkpoint = []", "--no-checkpoint")
 	m.Has("tool=2", a.name+"=4")
 	same(t, "the service's process", m.PID(a.name+".service"), pid)
 

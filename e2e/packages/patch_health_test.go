@@ -146,11 +146,13 @@ func testConvertedData(t *testing.T, m *machine.Machine) {
 	m.Declare(checksVersion)
 	m.Apply()
 	said := patch(m, 3)
-	harness.Says(t, machine.PlanSection(said, "Cannot be undone"), "may convert its data in /var/lib/mysql")
-	harness.SaysAll(t, said, "the upgrade stays", "golem rollback --upgrade")
+	harness.SaysAll(t, said, "takes a checkpoint first: /var/lib/mysql", "the upgrade stays", "golem rollback --upgrade --data")
 	m.Has("tool=2", "mariadb-server=1:11.8.2-1")
 	harness.Says(t, machine.PlanSection(unpatch(m, 0), "Cannot be undone"), "may be converted")
 	m.Has("tool=1", "mariadb-server=1:10.11.9-1")
+	m.Write("/var/lib/mysql/ibdata1", "converted")
+	unpatch(m, 0, "--data")
+	m.Holds("/var/lib/mysql/ibdata1", "rows")
 }
 
 func testUnattendedWarning(t *testing.T, m *machine.Machine) {

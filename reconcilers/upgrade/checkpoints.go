@@ -17,10 +17,11 @@ import (
 	"golem/state"
 )
 
-// An upgrade takes the checkpoints that the scrolls declare for its packages. They belong to the history of upgrades, and each
-// names the version that can read its data (ADR 0179).
+// An upgrade takes the checkpoints that the scrolls declare for its packages, and those of the data that golem finds. They belong
+// to the history of upgrades, and each names the version that can read its data (ADR 0179).
 
-const noCheckpointHint = "mend that, or upgrade it without a way back: golem upgrade --no-checkpoint"
+const noCheckpointHint = "mend that, or upgrade it without a way back: apply " + checkpoint.OptOut +
+	" in its apt block, or run golem upgrade --no-checkpoint"
 
 // DataSets implements port.UpgradeWork.
 func (k *work) DataSets() []*port.DataSet { return k.sets }
@@ -30,15 +31,23 @@ func (k *work) planCheckpoints(ctx context.Context, w *port.World, c *chooser) e
 	k.sets = nil
 	var surveyed []*checkpoint.Checkpoint
 	for _, p := range c.packages {
-		g := migration.GlyphOf(w, p.Name)
-		if g == nil || p.op() != state.Replace || !checkpoint.IsWanted(w, g) {
+		g, installed := migration.GlyphOf(w, p.Name), c.db.Packages[p.Name]
+		risk := migration.RiskOf(w, migration.Update(p), installed, g != nil, k.wish.Settings.ConvertsData)
+		isNamed := g != nil && checkpoint.IsWanted(w, g)
+		if p.op() != state.Replace || (!isNamed && !risk.CopiesFound(w)) {
 			continue
 		}
 		if w.Host.UID != 0 {
 			k.addMessage("golem takes a checkpoint of %s first. Only root sees its size.", p.Name)
 			continue
 		}
-		set, err := migration.DataOf(w, g, c.db.Packages[p.Name])
+		var set port.DataSet
+		var err error
+		if isNamed {
+			set, err = migration.DataOf(w, g, installed)
+		} else {
+			set, err = risk.FoundData(w, "", installed)
+		}
 		if err != nil {
 			return err
 		}

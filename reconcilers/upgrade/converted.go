@@ -36,16 +36,17 @@ func (r *Record) riskOf(w *port.World, db *dpkg.Database, p Package) *migration.
 	return migration.RiskOf(w, migration.Update(p), db.Packages[p.Name], hasCheckpoint, r.Settings.ConvertsData)
 }
 
-// describeConversion adds a warning to the record and the plan entry if the package may convert its data.
+// describeConversion records that a package may convert its data. The plan entry warns if golem cannot copy that data.
 func (k *work) describeConversion(ctx context.Context, w *port.World, db *dpkg.Database, p Package, change *port.Change) {
 	risk := k.record.riskOf(w, db, p)
 	if risk == nil {
 		return
 	}
 	k.record.Converts, k.converting = append(k.record.Converts, risk.Data()), append(k.converting, p.Name)
-	if risk.HasCheckpoint && !w.Host.SkipsCheckpoints {
+	hasCheckpoint := risk.HasCheckpoint || risk.CopiesFound(w) || port.MovesData(w.Host, txn.KeyOf(p.Name))
+	if hasCheckpoint && !w.Host.SkipsCheckpoints {
 		k.record.Checkpoints = append(k.record.Checkpoints, p.Name)
-	} else {
+	} else if !risk.IsAccepted(w) {
 		change.Irreversible = append(change.Irreversible, risk.BeforeUpdate())
 	}
 	if m := migration.Recall(ctx, w, p.Name); m != nil {

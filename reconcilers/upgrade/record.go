@@ -33,7 +33,7 @@ type Record struct {
 	Back bool `json:"back,omitempty"`
 	// Converts describes the data that new server versions may convert, with its location.
 	Converts []string `json:"converts,omitempty"`
-	// Checkpoints lists the packages whose data a scroll names.
+	// Checkpoints lists the packages whose data gets a checkpoint.
 	Checkpoints []string `json:"checkpoints,omitempty"`
 	// WayBack is set for a rollback that leaves such data as it is. It tells how to restore the data first.
 	WayBack string `json:"way_back,omitempty"`

@@ -82,11 +82,11 @@ var Kind = port.Kind{
 				Doc: "Whether golem may install an older version than the current one.",
 			},
 			{
-				Name: checkpoint.Argument, Type: cty.List(cty.String), Default: "none",
+				Name: checkpoint.Argument, Type: cty.List(cty.String), Default: "[the data that golem finds](../reference/checkpoints.md#the-data-that-golem-finds)",
 				Doc: "The data that a new version migrates: absolute paths, and databases of this host by their keys, like `\"database:shop\"`. " +
 					"`!` before a path leaves that part out. golem copies the data before an apply or `golem upgrade` gives the package " +
 					"another version, for `golem rollback --data` or `golem rollback --upgrade --data`. While it copies a path, the " +
-					"services of the package and of its leaf stop. Changing it installs nothing.",
+					"services of the package and of its leaf stop. `[]` copies nothing. Changing it installs nothing.",
 			},
 			port.EnsureAttr("removes the package. Without " +
 				"[`purge = true`](../reference/undo-rules.md#purging-a-package-from-before-golem), its data stays, and so does the " +

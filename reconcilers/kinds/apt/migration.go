@@ -25,8 +25,16 @@ func (Reconciler) DataOf(_ context.Context, w *port.World, out *port.Turn) (port
 	if p == nil || (!changesVersion && !t.now.Installed()) {
 		return port.DataSet{Key: g.Key}, false, nil
 	}
-	set, err := migration.DataOf(w, g, p)
-	return set, changesVersion, err
+	if checkpoint.IsWritten(g) {
+		set, err := migration.DataOf(w, g, p)
+		return set, changesVersion, err
+	}
+	risk := t.riskOf(txn.Effect{Resource: t.Resource, From: t.now, To: t.want}, t.Set)
+	if !changesVersion || !risk.CopiesFound(w) {
+		return port.DataSet{Key: g.Key}, false, nil
+	}
+	set, err := risk.FoundData(w, g.Key, p)
+	return set, true, err
 }
 
 // riskOf returns nil unless an effect changes a package's version, and the newer version may migrate data. set has the
@@ -42,12 +50,18 @@ func (v view) riskOf(e txn.Effect, set []*scrolls.Glyph) *migration.Risk {
 	if e.Downgrades() { // an earlier revision may lack the argument
 		hasCheckpoint = hasCheckpoint || migration.HadCheckpoint(v.w, e.Resource)
 	}
-	return migration.RiskOf(v.w, u, v.db.Packages[e.Resource], hasCheckpoint, port.ConvertingPackages(v.w.Host))
+	return migration.RiskOf(v.w, u, v.db.Packages[e.Resource], hasCheckpoint, port.ConvertingPackages(v.w.Host), set...)
 }
 
-// anyRiskOf is riskOf for a package whose service has shown that it may migrate, even if golem did not know that.
+// anyRiskOf is riskOf for a package whose service has shown that it may migrate, even if golem did not know that. Its
+// HasCheckpoint is also true if golem has copied the data by itself.
 func (v view) anyRiskOf(e txn.Effect) *migration.Risk {
-	return cmp.Or(v.riskOf(e, nil), &migration.Risk{Update: migration.Update{Name: e.Resource}})
+	risk := cmp.Or(v.riskOf(e, nil), &migration.Risk{Update: migration.Update{Name: e.Resource}})
+	if len(risk.Found) > 0 {
+		taken, _ := checkpoint.StoreOn(v.w.Host).List() // only a hint depends on the list
+		risk.HasCheckpoint = slices.ContainsFunc(taken, func(c *checkpoint.Checkpoint) bool { return c.Key == KeyOf(e.Resource) })
+	}
+	return risk
 }
 
 // migratesData reports whether an effect installs a version that may migrate data.
@@ -86,7 +100,7 @@ func dependsOn(db *dpkg.Database, resource, other string) bool {
 	return p != nil && needed != nil && slices.ContainsFunc(slices.Concat(p.Depends...), needed.Satisfies)
 }
 
-// warnOfMigrations marks the effects that involve a migration, and names those without a checkpoint in the plan.
+// warnOfMigrations marks the effects that involve a migration, and names those in the plan whose data golem cannot copy.
 func (b *batch) warnOfMigrations() {
 	for i, e := range b.tx.Effects {
 		t, prefix := turnOn(b.turns, e.Resource), ""
@@ -101,11 +115,11 @@ func (b *batch) warnOfMigrations() {
 			continue
 		}
 		b.tx.Effects[i].Migrates = true
-		switch hasCheckpoint := len(set) > 0 && checkpoint.IsWanted(b.w, set[0]); {
+		switch hasCheckpoint := len(set) > 0 && (checkpoint.IsWanted(b.w, set[0]) || risk.CopiesFound(b.w)); {
 		case port.MovesData(b.w.Host, KeyOf(e.Resource)):
 		case e.Downgrades():
 			t.irreversible = append(t.irreversible, risk.BeforeDowngrade())
-		case !hasCheckpoint:
+		case !hasCheckpoint && !risk.IsAccepted(b.w):
 			t.irreversible = append(t.irreversible, prefix+risk.BeforeUpdate())
 		}
 		if !e.Upgrades() || b.w.Applying {

@@ -1,6 +1,7 @@
 package migration
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,6 +18,7 @@ import (
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/dpkg"
 	"golem/reconcilers/system/passwd"
+	"golem/scrolls"
 )
 
 // dbconfig-common runs the migrations of all versions after the one that dpkg last set up. After a rollback that has left the
@@ -126,7 +128,7 @@ SELECT table_name, column_name, column_type FROM information_schema.columns WHER
 func hashTables(ctx context.Context, w *port.World, resource string) string {
 	var all []byte
 	for _, name := range dbconfigNames(w.Host, resource) {
-		settings := shell.Settings(port.ReadOrEmpty(w.Host, "/etc/dbconfig-common/"+name+".conf"))
+		settings := settingsOf(w, name)
 		if settings["dbc_install"] != "true" {
 			continue
 		}
@@ -144,7 +146,7 @@ func hashTables(ctx context.Context, w *port.World, resource string) string {
 
 // listTables returns the tables of the database with the settings s. It returns nil if that is on another host, or does not answer.
 func listTables(ctx context.Context, w *port.World, s map[string]string) []byte {
-	if !slices.Contains([]string{"", "localhost", "127.0.0.1", "::1"}, s["dbc_dbserver"]) {
+	if !isLocal(s) {
 		return nil
 	}
 	var out host.Output
@@ -172,4 +174,36 @@ func listTables(ctx context.Context, w *port.World, s map[string]string) []byte 
 		return nil
 	}
 	return out.Stdout
+}
+
+// localDatabases returns the databases that dbconfig-common manages for a package, as far as a checkpoint can name them: the
+// files of SQLite, and those of this host's PostgreSQL or MariaDB at its usual port.
+func localDatabases(w *port.World, resource string) (items []port.DataItem) {
+	addDatabase := func(parts ...string) {
+		key := scrolls.MakeKey("database", parts...)
+		items = append(items, port.DataItem{Name: string(key), Database: key})
+	}
+	for _, name := range dbconfigNames(w.Host, resource) {
+		s := settingsOf(w, name)
+		hasPort := func(usual string) bool { return cmp.Or(s["dbc_dbport"], usual) == usual }
+		switch {
+		case s["dbc_install"] != "true" || s["dbc_dbname"] == "" || !isLocal(s):
+		case s["dbc_dbtype"] == "sqlite3":
+			file := path.Join("/", s["dbc_basepath"], s["dbc_dbname"])
+			items = append(items, port.DataItem{Name: file, Path: file})
+		case s["dbc_dbtype"] == "pgsql" && hasPort("5432") && holdsData(w, "/var/lib/postgresql"):
+			addDatabase(s["dbc_dbname"])
+		case s["dbc_dbtype"] == "mysql" && hasPort("3306") && holdsData(w, "/etc/mysql/mariadb.conf.d"):
+			addDatabase(s["dbc_dbname"], "mariadb")
+		}
+	}
+	return items
+}
+
+func isLocal(settings map[string]string) bool {
+	return slices.Contains([]string{"", "localhost", "127.0.0.1", "::1"}, settings["dbc_dbserver"])
+}
+
+func settingsOf(w *port.World, name string) map[string]string {
+	return shell.Settings(port.ReadOrEmpty(w.Host, "/etc/dbconfig-common/"+name+".conf"))
 }

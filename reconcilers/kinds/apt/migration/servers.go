@@ -14,32 +14,37 @@ func Matches(resource, patterns string) bool {
 	return slices.ContainsFunc(strings.Fields(patterns), func(pattern string) bool { ok, _ := path.Match(pattern, name); return ok })
 }
 
-// servers lists packages whose data format changes between release series, so that an older series may not read
-// converted data. series is the number of leading version components that identify a series.
-var servers = []struct {
+// A server has packages whose data format changes between release series, so that an older series may not read converted data.
+type server struct {
 	packages, data string
-	series         int
-}{
-	{"postgresql postgresql-[0-9] postgresql-[0-9][0-9]", "/var/lib/postgresql", 1},
-	{"mariadb-server mariadb-server-[0-9]* mysql-server mysql-server-[0-9]* mysql-community-server percona-server-server*", "/var/lib/mysql", 2},
-	{"mariadb-server", "/var/lib/mariadb", 2}, // of installations since Debian's 11.8.6-5
-	{"redis-server", "/var/lib/redis", 2},
-	{"valkey-server", "/var/lib/valkey", 2},
-	{"mongodb-server mongodb-org-server", "/var/lib/mongodb", 2},
-	{"slapd", "/var/lib/ldap", 2},
-	{"rabbitmq-server", "/var/lib/rabbitmq", 2},
-	{"etcd etcd-server", "/var/lib/etcd", 2},
-	{"elasticsearch", "/var/lib/elasticsearch", 3},
-	{"opensearch", "/var/lib/opensearch", 3},
-	{"influxdb influxdb2", "/var/lib/influxdb", 2},
-	{"prometheus", "/var/lib/prometheus", 1},
-	{"grafana grafana-enterprise", "/var/lib/grafana", 2},
-	{"clickhouse-server", "/var/lib/clickhouse", 2},
-	{"gitlab-ce gitlab-ee", "/var/opt/gitlab", 2},
+	series         int    // the number of leading version components that identify a series
+	unit           string // for the packages that ship no unit file
+	// isNotCopied is true if golem takes no checkpoint by itself: PostgreSQL keeps its old cluster, and GitLab's servers are no units.
+	isNotCopied bool
 }
 
-// serverData returns the directory whose data a known server's new version may convert; "" for none.
-func serverData(w *port.World, p Update) string {
+var servers = []server{
+	{packages: "postgresql postgresql-[0-9] postgresql-[0-9][0-9]", data: "/var/lib/postgresql", series: 1, isNotCopied: true},
+	{packages: "mariadb-server mariadb-server-[0-9]*", data: "/var/lib/mysql", series: 2, unit: "mariadb.service"},
+	{packages: "mysql-server mysql-server-[0-9]* mysql-community-server percona-server-server*", data: "/var/lib/mysql", series: 2, unit: "mysql.service"},
+	{packages: "mariadb-server", data: "/var/lib/mariadb", series: 2}, // of installations since Debian's 11.8.6-5
+	{packages: "redis-server", data: "/var/lib/redis", series: 2},
+	{packages: "valkey-server", data: "/var/lib/valkey", series: 2},
+	{packages: "mongodb-server mongodb-org-server", data: "/var/lib/mongodb", series: 2},
+	{packages: "slapd", data: "/var/lib/ldap", series: 2, unit: "slapd.service"},
+	{packages: "rabbitmq-server", data: "/var/lib/rabbitmq", series: 2},
+	{packages: "etcd etcd-server", data: "/var/lib/etcd", series: 2},
+	{packages: "elasticsearch", data: "/var/lib/elasticsearch", series: 3},
+	{packages: "opensearch", data: "/var/lib/opensearch", series: 3},
+	{packages: "influxdb influxdb2", data: "/var/lib/influxdb", series: 2},
+	{packages: "prometheus", data: "/var/lib/prometheus", series: 1},
+	{packages: "grafana grafana-enterprise", data: "/var/lib/grafana", series: 2},
+	{packages: "clickhouse-server", data: "/var/lib/clickhouse", series: 2},
+	{packages: "gitlab-ce gitlab-ee", data: "/var/opt/gitlab", series: 2, isNotCopied: true},
+}
+
+// serverOf returns the known server whose data an update may convert, or the zero server.
+func serverOf(w *port.World, p Update) server {
 	for _, s := range servers {
 		if !Matches(p.Name, s.packages) || p.To == "" {
 			continue
@@ -49,10 +54,10 @@ func serverData(w *port.World, p Update) string {
 		isNewSeries := p.From == "" && !strings.HasPrefix(p.Name, "postgresql")
 		isNewSeries = isNewSeries || (p.From != "" && seriesOf(p.From, s.series) != seriesOf(p.To, s.series))
 		if isNewSeries && holdsData(w, s.data) {
-			return s.data
+			return s
 		}
 	}
-	return ""
+	return server{}
 }
 
 // seriesOf returns the first numbers of a version, without its epoch.
