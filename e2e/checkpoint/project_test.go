@@ -113,7 +113,7 @@ func TestOneCommandBringsAProjectsOldVersionWithItsRows(t *testing.T) {
 	h.upload("a")
 
 	h.declare("2")
-	harness.Says(t, h.Plan(), `its data has no way back if the new image migrates it; add checkpoint = ["db"]`)
+	harness.Says(t, h.Plan(), "takes a checkpoint first: volume db (")
 	h.declare("1", `checkpoint = ["bd"]`)
 	harness.Says(t, h.ApplyFails(1), "The project has no volume bd: it has the volumes db and socket")
 	before := h.starts()
@@ -138,8 +138,8 @@ func TestOneCommandBringsAProjectsOldVersionWithItsRows(t *testing.T) {
 	rollBack(h.Machine, 0, "--data-from", "3")
 	h.serves("2", "a b")
 
-	for _, version := range []string{"3-broken", "3-halfway"} {
-		h.declare(version, photosCheckpoint)
+	for _, update := range [][]string{{"3-broken", photosCheckpoint}, {"3-halfway"}} { // golem also finds the database by itself
+		h.declare(update[0], update[1:]...)
 		failure := h.ApplyFails(3)
 		t.Log(failure)
 		harness.Says(t, failure+"\n", "run: golem rollback --data\n")

@@ -79,10 +79,10 @@ volumes: { %[3]s: {} }
 	const version = "/var/lib/docker/volumes/wiki_db/_data/PG_VERSION"
 	declare("postgres:17", "db")
 	m.Sh("cp " + version + " /root/version; echo 12 >" + version)
-	harness.Says(t, strings.Join(strings.Fields(m.Plan()), " "), "gets PostgreSQL 17, which cannot read its data of version 12")
+	harness.Says(t, m.ApplyFails(1), "gets PostgreSQL 17, which cannot read its data of version 12")
 	declare("postgres:17", "db17")
 	if plan := m.Plan(); strings.Contains(plan, "gets PostgreSQL") {
-		t.Errorf("the plan warns of a new volume:\n%s", plan)
+		t.Errorf("the plan objects to a new volume:\n%s", plan)
 	}
 	m.Sh("cat /root/version >" + version)
 

@@ -45,7 +45,8 @@ func (c *change) anonymousVolumes() (all []anonymousVolume) {
 	for _, name := range c.namesBefore() {
 		for _, k := range c.containersBefore(name) {
 			for _, m := range k.Mounts {
-				if m.IsWritable && m.isAnonymous() {
+				isMoved := c.Actions[name] != nil && c.Actions[name].Verb == verbRemove && c.goesToOther(name, m)
+				if m.IsWritable && m.isAnonymous() && !isMoved {
 					all = append(all, anonymousVolume{m, name, k.Mounts})
 				}
 			}
@@ -61,7 +62,7 @@ func (d dataFinder) addAnonymous(ctx context.Context, v anonymousVolume, set *po
 	if err != nil || dir == "" {
 		return err
 	}
-	var isNamed, isExcluded bool
+	isNamed, isExcluded := slices.Contains(d.anonymous, v.Source), false
 	var parts []checkpoint.Entry
 	for _, e := range d.list {
 		switch target := d.targetOf(e, v.outerMount()); {

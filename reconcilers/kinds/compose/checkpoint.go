@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"golem/internal/phrases"
 	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/images"
+	"golem/state"
 )
 
 // This file decides when a change may migrate a project's data, and so needs a checkpoint.
@@ -25,30 +25,65 @@ func (c *change) mayMigrate() bool {
 // replacesPrunedImage reports whether the service has run before, and both its containers and their image are gone.
 func (a *action) replacesPrunedImage() bool { return a.Replaced.ID == "" && len(a.earlier) > 0 }
 
-// planCheckpoint restarts each running service that the change would otherwise spare, since all stop for the copy.
-// Without a checkpoint, it warns of a database.
-func (t *turn) planCheckpoint() {
-	switch {
-	case !t.mayMigrate():
-		t.HasCheckpoint = t.startsOnData()
-	case t.w.RollsBack:
-		old := t.OnlyLayer()
-		t.HasCheckpoint = old != nil && len(argumentsOf(old.Glyph.Attrs).checkpoint) > 0
-	case !checkpoint.IsWanted(t.w, t.glyph):
-		t.warnOfDatabase()
-	default:
+// planCheckpoint decides whether the change takes a checkpoint. It then restarts each running service that the change would
+// otherwise spare, since all stop for the copy.
+func (t *turn) planCheckpoint() error {
+	mayMigrate := t.mayMigrate()
+	if t.w.RollsBack {
+		t.HasCheckpoint = mayMigrate && t.undoesCheckpoint()
+		return nil
+	}
+	if !mayMigrate && !t.startsAfresh() {
+		return nil
+	}
+	switch wantsCopy, err := t.chooseData(); {
+	case err != nil || !wantsCopy:
+		return err
+	case mayMigrate:
 		t.HasCheckpoint = true
 		t.restartOthers("it stops for the checkpoint")
+	default:
+		t.HasCheckpoint = t.startsOnData()
 	}
+	return nil
 }
 
-// startsOnData reports whether a project without containers starts on data that its checkpoint names, as after a destroy.
-// golem then cannot know which version has written that data.
-func (t *turn) startsOnData() bool {
-	startsAfresh := len(t.From.containers()) == 0 && len(t.left.containers()) == 0 && slices.ContainsFunc(t.services(), t.creates)
-	if !startsAfresh || !checkpoint.IsWanted(t.w, t.glyph) {
-		return false
+// chooseData finds the project's databases, unless the glyph has the argument checkpoint. It reports whether the run has any
+// data to copy. An apply keeps to the databases of the approved plan.
+func (t *turn) chooseData() (bool, error) {
+	if !checkpoint.FindsData(t.w, t.glyph) {
+		return checkpoint.IsWanted(t.w, t.glyph), nil
 	}
+	if t.approved != nil && t.approved.Deferred == nil {
+		t.data = t.approved.data
+		return !t.data.isEmpty(), nil
+	}
+	m, err := t.plannedModel()
+	if err == nil && m != nil {
+		t.data, err = t.dataFinder(m).findDatabases(t.ctx)
+	}
+	return !t.data.isEmpty(), err
+}
+
+// undoesCheckpoint reports whether a rollback undoes a version that names its data, or a change that has taken a checkpoint.
+func (t *turn) undoesCheckpoint() bool {
+	if old := t.OnlyLayer(); old != nil && len(argumentsOf(old.Glyph.Attrs).checkpoint) > 0 {
+		return true
+	}
+	return slices.ContainsFunc(t.w.StepsSince(Sort, t.name), func(s *state.Step) bool {
+		done, err := changeOf(s) // the choice of the images reports the error
+		return err == nil && done.HasCheckpoint
+	})
+}
+
+// startsAfresh reports whether the change starts a project that has no containers, as after a destroy.
+func (t *turn) startsAfresh() bool {
+	return len(t.From.containers()) == 0 && len(t.left.containers()) == 0 && slices.ContainsFunc(t.services(), t.creates)
+}
+
+// startsOnData reports whether the data for the checkpoint of such a project exists. golem then cannot know which version has
+// written that data.
+func (t *turn) startsOnData() bool {
 	if t.approved != nil && t.approved.Deferred == nil {
 		return t.approved.HasCheckpoint
 	}
@@ -92,6 +127,9 @@ func (Reconciler) DataOf(ctx context.Context, _ *port.World, planned *port.Turn)
 	if t.Deferred != nil {
 		return port.DataSet{Key: t.glyph.Key, IsTakenInStep: true}, len(t.From.Services) > 0, nil
 	}
+	if t.data.isEmpty() {
+		return port.DataSet{Key: t.glyph.Key}, false, nil
+	}
 	set, err := t.dataSet(ctx)
 	return set, t.HasCheckpoint, err
 }
@@ -108,7 +146,7 @@ func (t *turn) plannedModel() (*model, error) {
 	return parseModel(t.name, text, allProfiles)
 }
 
-// dataSet returns the data that the argument checkpoint names.
+// dataSet returns the data that the argument checkpoint names, or that chooseData has found.
 func (t *turn) dataSet(ctx context.Context) (port.DataSet, error) {
 	set := port.DataSet{Key: t.glyph.Key, Services: []string{checkpoint.ProjectPrefix + t.name}, IsTakenInStep: true}
 	m, err := t.plannedModel()
@@ -119,23 +157,7 @@ func (t *turn) dataSet(ctx context.Context) (port.DataSet, error) {
 }
 
 func (t *turn) dataFinder(m *model) dataFinder {
-	return dataFinder{client: t.client, change: &t.change, model: m, list: t.args.checkpoint, dirs: []string{t.args.dir, t.dir}}
-}
-
-// warnOfDatabase says that a database has no way back.
-func (t *turn) warnOfDatabase() {
-	if t.model == nil {
-		return
-	}
-	entries := t.dataFinder(t.model).databaseEntries()
-	if len(entries) == 0 {
-		return
-	}
-	advice := "add checkpoint = [" + strings.Join(entries, ", ") + "]"
-	if len(t.args.checkpoint) > 0 {
-		advice = "--no-checkpoint makes no copy"
-	}
-	t.chooser.irreversible = append(t.chooser.irreversible, "its data has no way back if the new image migrates it; "+advice)
+	return dataFinder{client: t.client, change: &t.change, model: m, dataChoice: t.data, dirs: []string{t.args.dir, t.dir}}
 }
 
 // checkEarlierImages fails if a rollback cannot give a service the image that it had.

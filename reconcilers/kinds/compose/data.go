@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"golem/internal/pattern"
 	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/pathclass"
@@ -23,8 +22,8 @@ type dataFinder struct {
 	client
 	*change
 	model *model
-	list  checkpoint.List
-	dirs  []string // the project's directory, as declared and as a real path
+	dataChoice
+	dirs []string // the project's directory, as declared and as a real path
 }
 
 // complete adds the paths of the data to a set. It leaves out the volumes that do not exist yet.
@@ -128,13 +127,17 @@ func (d dataFinder) dataOutside() (names []string) {
 		mounts = append(mounts, k.Mounts...)
 	}
 	for _, one := range mounts {
-		isSystems := !one.IsVolume && (host.Protected[one.Source] || host.IsKernels(one.Source) || pathclass.IsPassing(one.Source))
-		holdsData := one.IsWritable && !isSystems && !one.isAnonymous()
+		holdsData := one.IsWritable && !one.isSystems() && !one.isAnonymous()
 		if text, isCovered := d.describeMount(one); holdsData && !isCovered {
 			names = append(names, text)
 		}
 	}
 	return slices.Compact(slices.Sorted(slices.Values(names)))
+}
+
+// isSystems reports whether a mount is a path that belongs to the host's system.
+func (m mount) isSystems() bool {
+	return !m.IsVolume && (host.Protected[m.Source] || host.IsKernels(m.Source) || pathclass.IsPassing(m.Source))
 }
 
 // describeMount names a mount for the plan, and reports whether the checkpoint has it, or names it as an exclusion.
@@ -171,32 +174,4 @@ func (d dataFinder) asEntry(one mount) string {
 		}
 	}
 	return one.Source
-}
-
-var (
-	databaseTarget = pattern.Of(`^/(var/lib/(postgresql|mysql|mariadb|clickhouse|influxdb2?)|data/db|bitnami/(postgresql|mariadb|mysql|mongodb))(/|$)`)
-	databaseFile   = pattern.Of(`^(PG_VERSION|ibdata1|WiredTiger)$|\.(db|sqlite3?)$`)
-)
-
-// databaseEntries returns a quoted entry for each mount with a database. It knows a database by its place in a container, or
-// by the names of its files.
-func (d dataFinder) databaseEntries() (entries []string) {
-	for _, c := range d.From.containers() {
-		for _, one := range c.Mounts {
-			canBeNamed := one.IsWritable && !one.isAnonymous()
-			if canBeNamed && (databaseTarget().MatchString(one.Target) || d.hasDatabaseFile(c, one)) {
-				entries = append(entries, fmt.Sprintf("%q", d.asEntry(one)))
-			}
-		}
-	}
-	return slices.Compact(slices.Sorted(slices.Values(entries)))
-}
-
-func (d dataFinder) hasDatabaseFile(c container, one mount) bool {
-	dir := c.dirOf(one)
-	if dir == "" {
-		return false
-	}
-	names, _ := d.w.Host.ReadDir(realPath(d.w, dir)) // a file or an unreadable directory has no names
-	return slices.ContainsFunc(append(names, path.Base(dir)), databaseFile().MatchString)
 }

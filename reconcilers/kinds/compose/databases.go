@@ -1,16 +1,11 @@
 package compose
 
 import (
-	"cmp"
-	"maps"
 	"path"
 	"slices"
-	"strings"
 
 	"golem/internal/pattern"
-	"golem/internal/phrases"
 	"golem/reconcilers/data/pending"
-	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/undo/changeset"
 	"golem/scrolls"
@@ -120,79 +115,3 @@ func (c client) findFiles(top string, wanted ...string) (found []string) {
 	}
 	return found
 }
-
-var (
-	// postgresTag's groups have the major version in a name like postgres:16.4-alpine, or like pgvector/pgvector:0.8.0-pg16.
-	postgresTag = pattern.Of(`(?:^|/)(?:(?:postgres|postgresql|postgis):(9\.[0-9]|[1-9][0-9])|(?:pgvector|pgvecto-rs|timescaledb[a-z-]*):(?:[^@]*-)?pg([1-9][0-9]))(?:[-.@]|$)`)
-	// postgresMajor matches the variable that the official images set.
-	postgresMajor = pattern.Of(`"PG_MAJOR=([0-9.]+)"`)
-)
-
-// majorInName returns the major version of PostgreSQL that an image's name tells, or "".
-func majorInName(image string) string {
-	if found := postgresTag().FindStringSubmatch(image); found != nil {
-		return cmp.Or(found[1], found[2])
-	}
-	return ""
-}
-
-// warnOfMajorVersions warns of each service whose new image has another major version of PostgreSQL than its data.
-func (t *turn) warnOfMajorVersions(m *model) error {
-	for _, name := range t.services() {
-		image, id := t.To.Services[name].Image, t.Actions[name].ImageID
-		major := majorInName(image)
-		if !t.creates(name) || (major == "" && !databaseImage().MatchString(image)) {
-			continue
-		}
-		if major == "" && id != "" { // a tag like latest
-			env, err := t.query(t.ctx, "image", "inspect", "--format={{json .Config.Env}}", id)
-			if err != nil && t.Actions[name].Pull == "" {
-				return host.Wrap(err, "inspect the image of", name)
-			}
-			if found := postgresMajor().FindStringSubmatch(env); found != nil {
-				major = found[1]
-			}
-		}
-		if major == "" {
-			continue
-		}
-		versions, err := t.dataVersions(m, name)
-		if err != nil {
-			return err
-		}
-		if len(versions) > 0 && !slices.Contains(versions, major) {
-			t.warn(t.sourceAttr(), "The service %s gets PostgreSQL %s, which cannot read its data of version %s. "+
-				`Keep the version, or move the data to a new volume: see "Upgrade PostgreSQL" on the manual's page "Run containers".`,
-				name, major, phrases.AndList(versions))
-		}
-	}
-	return nil
-}
-
-// dataVersions returns the major versions of the PostgreSQL clusters that a service's new containers mount.
-func (t *turn) dataVersions(m *model, name string) ([]string, error) {
-	mounts := m.mountsOf(name)
-	for _, v := range t.anonymousVolumes() {
-		if v.service == name && !t.isCovered(name, v.mount) {
-			mounts = append(mounts, v.mount)
-		}
-	}
-	versions := map[string]bool{}
-	for _, one := range slices.DeleteFunc(mounts, func(one mount) bool { return !one.IsWritable }) {
-		dir := one.Source
-		if one.IsVolume {
-			var err error
-			if dir, err = t.localVolumeDir(t.ctx, one.Source); err != nil {
-				return nil, err
-			}
-		}
-		for _, file := range t.findFiles(dir, "PG_VERSION") {
-			if version := strings.TrimSpace(port.ReadOrEmpty(t.w.Host, file)); versionForm().MatchString(version) {
-				versions[version] = true
-			}
-		}
-	}
-	return slices.Sorted(maps.Keys(versions)), nil
-}
-
-var versionForm = pattern.Of(`^[0-9.]{1,4}$`)

@@ -240,6 +240,7 @@ func (t *turn) keptData() (kept []port.Remain) {
 			for _, m := range c.Mounts {
 				isUndefined := t.From.Volumes[m.Source] != "" && t.To.Volumes[m.Source] == ""
 				switch use := m.Target + " of " + name; {
+				case m.isAnonymous() && t.goesToOther(name, m):
 				case m.isAnonymous() && (i >= t.To.Services[name].Replicas || t.isCovered(name, m)):
 					why["the anonymous volume "+images.ShortID(m.Source)] = "it was " + use + ", and loses its service"
 				case m.isAnonymous():

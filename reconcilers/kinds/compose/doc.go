@@ -15,7 +15,8 @@
 //   - stage.go shows the future files to compose, which program.go runs. model.go parses the answer.
 //   - A comparison (compare.go) chooses each service's action, services.go adds the actions that follow from it, and an
 //     imageChooser (images.go) chooses the images.
-//   - guards.go and ports.go refuse harmful changes. describe.go and a fileListing (listing.go) write the plan's text.
+//   - guards.go, ports.go and postgres.go refuse harmful changes, and moved.go follows a renamed service.
+//   - describe.go and a fileListing (listing.go) write the plan's text.
 //   - adopt.go writes the glyph for a running project.
 //
 // # Applying
@@ -26,9 +27,10 @@
 //   - forward.go and forward_files.go apply a change again if its earlier image does not come up in the undo.
 //   - trigger.go handles files that change later in the run.
 //   - boot.go starts services with the host, backup.go names their data, and health.go checks them for `golem status`.
-//   - databases.go warns of a database that no backup stops, or that its new image cannot read.
+//   - databases.go warns of a database that no backup stops.
 //   - checkpoint.go decides when to copy the data, which a dataFinder (data.go) locates, also in anonymous volumes
-//     (anonymous.go). hold.go keeps containers stopped while that data moves. traits.go claims the project's files.
+//     (anonymous.go). find_data.go finds the databases if the glyph names no data.
+//   - hold.go keeps containers stopped while that data moves. traits.go claims the project's files.
 //   - released.go takes over from the module of golem 1.2.
 //
 // # Invariants

@@ -64,9 +64,15 @@ var Kind = port.Kind{
 				Doc: "Paths, or keys. A change of one restarts the services that mount it, or all if none does.",
 			},
 			{
-				Name: checkpoint.Argument, Type: cty.List(cty.String), Default: "none",
+				Name: checkpoint.Argument, Type: cty.List(cty.String), Default: "[the databases that golem finds](../reference/checkpoints.md#the-data-that-golem-finds)",
 				Doc: "The data that an update may migrate: volumes, like `\"db\"`, and paths, like `\"./data\"`. `!` before an entry leaves that part out. " +
-					"Before a service gets another image, golem stops the project and copies the data, for `golem rollback --data`. Changing it restarts nothing.",
+					"Before a service gets another image, golem stops the project and copies the data, for `golem rollback --data`. " +
+					"`[]` copies nothing. Changing it restarts nothing.",
+			},
+			{
+				Name: movedArgument, Type: cty.Map(cty.String), Default: "none",
+				Doc: "The new name of each renamed service, like `{ db = \"database\" }`. The service then keeps its anonymous volumes. " +
+					"With `\"\"` as the new name, it leaves them behind. You can delete the line once every host has the new name.",
 			},
 			{
 				Name: stopArgument, Type: cty.Bool, Default: "no stop",
@@ -86,7 +92,7 @@ type arguments struct {
 	name, dir, content, logSize string
 	hasSource, isDirectory      bool
 	hasContent, stopForBackup   bool
-	env                         map[string]any
+	env, moved                  map[string]any
 	files, profiles, restartOn  []string
 	checkpoint                  checkpoint.List
 }
@@ -106,6 +112,7 @@ func argumentsOf(a scrolls.Attrs) arguments {
 		logSize:       port.Str(a, "log_size"),
 		stopForBackup: a[stopArgument] == true,
 		env:           port.Object(a, "env"),
+		moved:         port.Object(a, movedArgument),
 		files:         port.Strings(a, "files"),
 		profiles:      port.Strings(a, "profiles"),
 		restartOn:     port.Strings(a, "restart_on"),
@@ -173,9 +180,9 @@ func checkEnv(env map[string]any) (problems port.Problems) {
 }
 
 // canonical normalizes the arguments for comparison. It fills in defaults, replaces `source` with a checksum of its
-// content, and drops restart_on and checkpoint.
+// content, and drops restart_on, checkpoint and moved_services.
 func canonical(a scrolls.Attrs) scrolls.Attrs {
-	c, args := port.Without(a, "restart_on", checkpoint.Argument), argumentsOf(a)
+	c, args := port.Without(a, "restart_on", checkpoint.Argument, movedArgument), argumentsOf(a)
 	c["dir"], c[stopArgument] = args.dir, args.stopForBackup
 	if HasChosenStop(a) && !args.stopForBackup { // the journal must record that choice, for `golem status`
 		c[stopArgument] = "never"

@@ -39,6 +39,9 @@ func (r resolvedConfig) store(store port.Store) (err error) {
 }
 
 func (r resolvedConfig) read(w *port.World) ([]byte, error) {
+	if r.text != nil {
+		return r.text, nil
+	}
 	blob, _, err := w.Blobs.OpenBlob(r.Blob)
 	if err != nil {
 		return nil, fmt.Errorf("read the project's earlier configuration: %w", err)

@@ -134,7 +134,7 @@ type change struct {
 	Tags    map[string]tagState `json:"tags,omitempty"`    // the image names that the actions use
 	// Restores is true if the step fills the project from a backup.
 	Restores bool `json:"restores,omitempty"`
-	// HasCheckpoint is true if the step takes a checkpoint or, in a rollback, undoes a version that names data for one.
+	// HasCheckpoint is true if the step takes a checkpoint or, in a rollback, undoes a version that has one.
 	HasCheckpoint bool `json:"checkpoint,omitempty"`
 }
 
@@ -154,8 +154,10 @@ type action struct {
 
 	// earlier holds the service's former containers. An undo attaches their anonymous volumes to the new containers.
 	earlier []container
-	reasons []string
-	isDrift bool
+	// movedFrom is the service's old name, if the earlier containers are those of that service.
+	movedFrom string
+	reasons   []string
+	isDrift   bool
 }
 
 // A verb is an action's name in the plan and its JSON.

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"golem/internal/phrases"
-	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/triggers"
@@ -91,8 +90,14 @@ func (Reconciler) Foretell(ctx context.Context, w *port.World, g *scrolls.Glyph,
 		parts = append(parts, "also restarts "+phrases.AndList(names)+" if an address changes")
 	}
 	builds := slices.ContainsFunc(t.services(), func(name string) bool { return t.Actions[name].Build })
-	if builds && checkpoint.IsWanted(w, g) {
-		parts = append(parts, "first stops all services for a checkpoint")
+	if builds {
+		wantsCopy, err := t.chooseData()
+		if err != nil {
+			return nil, err
+		}
+		if wantsCopy {
+			parts = append(parts, "first stops all services for a checkpoint")
+		}
 	}
 	return &port.UnitEffect{Do: string(verbRestart), Reason: strings.Join(parts, "; ")}, nil
 }
@@ -150,7 +155,11 @@ func (t *turn) planTrigger() error {
 		return err
 	}
 	t.addFollowers()
-	err = t.chooser.planImages()
-	t.planCheckpoint()
-	return err
+	if err := t.chooser.planImages(); err != nil {
+		return err
+	}
+	if g := t.w.InForce(t.glyph.Key); g != nil { // the record lacks a later edit of the argument checkpoint
+		t.glyph, t.data.list = g, argumentsOf(g.Attrs).checkpoint
+	}
+	return t.planCheckpoint()
 }

@@ -31,6 +31,8 @@ type turn struct {
 	chooser     *imageChooser
 	filePlanner *filePlanner
 
+	data dataChoice // for a checkpoint
+
 	model   *model   // the output of `compose config`, before golem adds log limits
 	orphans []string // running services that their own compose files no longer define
 
@@ -55,6 +57,7 @@ func newTurn(ctx context.Context, w *port.World, r port.Request) (_ *turn, err e
 		t.approved, _ = r.Planned.Work.(*turn)
 	}
 	t.args = argumentsOf(t.glyph.Attrs)
+	t.data.list = t.args.checkpoint
 	t.found, t.left, err = readRecord(r.Record)
 	t.useWorld(w)
 	return t, err
@@ -136,8 +139,7 @@ func (t *turn) planDeclared() error {
 	if t.Record == nil && !t.isModules {
 		t.found = t.From
 	}
-	t.planCheckpoint()
-	if err := cmp.Or(t.checkVersion1(m), t.warnOfMajorVersions(m)); err != nil {
+	if err := cmp.Or(t.planMovedServices(m), t.planCheckpoint(), t.checkVersion1(m), t.checkMajorVersions(m)); err != nil {
 		return err
 	}
 	t.warnOfBackup()

@@ -19,6 +19,9 @@ type containerConfig struct{ Volumes map[string]any }
 func (t *turn) checkVersion1(m *model) error {
 	for _, name := range t.services() {
 		image := t.From.Services[name].first().ImageID
+		if a := t.Actions[name]; a.movedFrom != "" { // reattachVolumes creates its predecessor from the new image
+			image = a.ImageID
+		}
 		if !m.isVersion1() || image == "" || !t.creates(name) {
 			continue
 		}
