@@ -61,12 +61,12 @@ func (pl *planner) listCheckpoint(leaf string, t *port.Turn) error {
 	unknown, isUnknown := errors.AsType[*port.AttrError](err)
 	switch {
 	case room.IsLacking(err) && !mayMigrate && pl.runsForUpdate(t.Set[0]):
-		pl.refused = append(pl.refused, newRefusal(pl.Scroll, pl.plan.secrets, t.Set[0], pl.lackOfCheckpoint(leaf, err)))
+		pl.refused = append(pl.refused, newRefusal(pl.Scroll, pl.plan.secrets, t.Set[0], pl.lackOfCheckpoint(leaf, t.Set[0], err)))
 	case room.IsLacking(err) && !mayMigrate: // if the command runs, its checkpoint fails before anything migrates
 	case room.IsLacking(err):
-		t.Harms = append(t.Harms, pl.lackOfCheckpoint(leaf, err))
+		t.Harms = append(t.Harms, pl.lackOfCheckpoint(leaf, t.Set[0], err))
 	case isFound && isUnknown:
-		t.Harms = append(t.Harms, pl.lackOfCheckpoint(leaf, unknown.Err))
+		t.Harms = append(t.Harms, pl.lackOfCheckpoint(leaf, t.Set[0], unknown.Err))
 	default:
 		return err
 	}
@@ -95,12 +95,13 @@ func (pl *planner) runsForUpdate(g *scrolls.Glyph) bool {
 }
 
 // lackOfCheckpoint returns the harm of an update whose data golem cannot copy.
-func (pl *planner) lackOfCheckpoint(leaf string, cause error) port.Harm {
+func (pl *planner) lackOfCheckpoint(leaf string, g *scrolls.Glyph, cause error) port.Harm {
 	h := port.Harm{
 		Argument: checkpoint.Argument, What: "the update may migrate data, and golem cannot take a checkpoint: " + cause.Error(),
 		Cures: []string{checkpoint.OptOut + " # update without a way back"},
 	}
-	if slices.ContainsFunc(pl.Scroll.Leaves, func(l *scrolls.Leaf) bool { return l.Path == leaf && l.InModule }) {
+	isInModule := slices.ContainsFunc(pl.Scroll.Leaves, func(l *scrolls.Leaf) bool { return l.Path == leaf && l.InModule })
+	if isInModule && checkpoint.IsWritten(g) { // the module passes its input on
 		h.Where = "in the block that uses the module"
 	}
 	return h
