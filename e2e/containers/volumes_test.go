@@ -31,6 +31,7 @@ container "db" {
   engine  = %q
   image   = %q
   command = [%s]
+  env     = { PASSWORD = sensitive("hush hush") }
 }
 %s`, engine, image, command, more))
 	}
@@ -40,6 +41,10 @@ container "db" {
 	}
 	declare(`"write", "/data/row", "saved"`, "")
 	m.Apply()
+	readable := m.Sh("setpriv --reuid=nobody --regid=nogroup --clear-groups grep -rlsF 'hush hush' /var/lib/containers /var/lib/docker || true")
+	if readable != "" { // podman has db.sql from Debian 13 on
+		t.Errorf("every user can read the password in %s", readable)
+	}
 	volume := volumeAt("/data")
 	hasItsData := func(when string) {
 		t.Helper()

@@ -79,7 +79,10 @@ volumes: { %[3]s: {} }
 	const version = "/var/lib/docker/volumes/wiki_db/_data/PG_VERSION"
 	declare("postgres:17", "db")
 	m.Sh("cp " + version + " /root/version; echo 12 >" + version)
-	harness.Says(t, m.ApplyFails(1), "gets PostgreSQL 17, which cannot read its data of version 12")
+	refusal := m.ApplyFails(1)
+	harness.Says(t, refusal, "gets PostgreSQL 17, which cannot read its data of version 12")
+	declare(strings.TrimPrefix(harness.Cures(t, refusal)[0], "  image: "), "db")
+	m.Apply()
 	declare("postgres:17", "db17")
 	if plan := m.Plan(); strings.Contains(plan, "gets PostgreSQL") {
 		t.Errorf("the plan objects to a new volume:\n%s", plan)
@@ -87,6 +90,9 @@ volumes: { %[3]s: {} }
 	m.Sh("cat /root/version >" + version)
 
 	harness.Says(t, paste(m, recipe), "The data is in the new volume.")
+	image := "postgres:" + strings.TrimSpace(m.Read("/root/version")) // both images have Debian's server, and the name must tell its version
+	m.Must("docker", "tag", "postgres:17", image)
+	declare(image, "db17")
 	m.Apply()
 	harness.Says(t, sql("INSERT INTO pages VALUES ('new'); TABLE pages"), "saved\nnew\n")
 	m.Golem(0, "rollback", "--auto-approve")
