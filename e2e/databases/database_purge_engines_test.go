@@ -182,9 +182,12 @@ func testADumpHoldsAllDataOrTheDatabaseStays(t *testing.T, h dbHost) {
 		h.comesBack()
 		harness.Says(t, h.in("shop", "SELECT COUNT(*) FROM prices FOR SYSTEM_TIME ALL"), "3")
 	}
-	h.in("shop", "CREATE TABLE floats (f float); INSERT INTO floats VALUES (1234567)")
+	h.in("shop", "DROP TABLE prices; CREATE TABLE floats (f float); INSERT INTO floats VALUES (1234567)")
+	h.comesBack()
+	harness.Says(t, h.in("shop", "SELECT CAST(f AS DOUBLE) FROM floats"), "1234567")
+	h.in("shop", "CREATE TABLE checked (n int CHECK (n > 0)); SET check_constraint_checks = 0; INSERT INTO checked VALUES (0)")
 	was := h.shopPrint()
-	harness.SaysAll(t, h.shown(h.Golem(3, machine.DestroySite...).Stdout), "the table floats differs in its loaded dump", "make FLOAT columns DOUBLE")
+	harness.Says(t, h.shown(h.Golem(3, machine.DestroySite...).Stdout), "checked")
 	h.sameShop("after the failed proof", was)
 }
 

@@ -186,10 +186,40 @@ func TestATableThatChangesUnderEachAttemptMakesTheDumpPartialUntilItIsAccepted(t
 		m.SQL("mariadb", "blog", "DROP TABLE a_gate, orders, spare, cache")
 		resticRefuses(m, "golem-restic accept mariadb-blog", "run")
 	})
-	siteRule(t, m, "a backup names the tables and columns that a dump cannot promise", func(t *testing.T) {
-		m.SQL("mariadb", "blog", "CREATE TABLE search (n int) ENGINE = MyISAM; CREATE TABLE visits (n int) ENGINE = Aria; "+
-			"CREATE TABLE places (rough FLOAT, fixed FLOAT(10, 6), fine DOUBLE); CREATE VIEW seen AS SELECT * FROM places")
-		harness.SaysAll(t, m.Must("golem-restic", "run"), "the MyISAM table search from", "the Aria table visits from", "ENGINE=InnoDB",
-			"rounds the FLOAT column places.rough to", "DOUBLE", " is whole")
+	siteRule(t, m, "a dump has every digit of a FLOAT", func(t *testing.T) {
+		const values = "SELECT CAST(f AS DOUBLE), CAST(fixed AS DOUBLE), HEX(note) FROM places; SELECT CAST(`a``b` AS DOUBLE) FROM search"
+		m.SQL("mariadb", "blog", `CREATE TABLE places (f FLOAT, fixed FLOAT(10, 6), note blob, twice FLOAT AS (f / 2)); CREATE VIEW seen AS SELECT * FROM places;
+INSERT INTO places (f, fixed, note) VALUES (1234567, 52.520008, 0x00ff27), (52.520008, NULL, NULL), (3.4028234e38, 0, ''), (-1e-44, 0, ''), (NULL, 0, '');
+INSERT INTO places (f) SELECT RAND(seq) * POW(10, CAST(seq % 60 AS SIGNED) - 30) FROM seq_1_to_500;
+`+"CREATE TABLE search (`a``b` FLOAT) ENGINE = MyISAM; INSERT INTO search VALUES (7654321)")
+		saved := m.SQL("mariadb", "blog", values)
+		harness.SaysAll(t, saved, "1234567\t", "7654321")
+		wantNoMention(t, m.Must("golem-restic", "run"), "Warning")
+		m.SQL("mariadb", "blog", "UPDATE places SET f = 0; DELETE FROM search")
+		m.Must("golem-restic", "restore", "latest", "mariadb-blog")
+		if got := m.SQL("mariadb", "blog", values); got != saved {
+			t.Errorf("the restored values are\n%.300s\nwant\n%.300s", got, saved)
+		}
+	})
+	siteRule(t, m, "a dump has MyISAM, Aria and InnoDB at one moment", func(t *testing.T) {
+		m.SQL("mariadb", "blog", `CREATE TABLE a_early (n int) ENGINE = MyISAM; CREATE TABLE long_one AS SELECT MD5(seq) m FROM seq_1_to_50000;
+CREATE TABLE main (n int); CREATE TABLE z_late (n int) ENGINE = Aria`)
+		m.Write("/root/rows.sql", strings.Repeat("INSERT INTO a_early VALUES (1); INSERT INTO main VALUES (1); INSERT INTO z_late VALUES (1);\n", 200))
+		stop := runWriter(m, "mariadb blog </root/rows.sql")
+		m.Until("the writer has begun", func() bool { return m.SQL("mariadb", "blog", "SELECT 1 FROM z_late LIMIT 1") != "" })
+		said := m.Must("golem-restic", "run")
+		stop()
+		wantNoMention(t, said, "Warning")
+		m.Must("golem-restic", "restore", "latest", "mariadb-blog")
+		counts := m.SQL("mariadb", "blog", "SELECT a, m, z, IF(z > 0 AND a - z <= 1 AND m BETWEEN z AND a, 'one moment', '') "+
+			"FROM (SELECT COUNT(*) a FROM a_early) a, (SELECT COUNT(*) m FROM main) m, (SELECT COUNT(*) z FROM z_late) z")
+		harness.Says(t, counts, "one moment")
+	})
+	siteRule(t, m, "a TRUNCATE that waits for the lock does not hang the dump", func(t *testing.T) {
+		m.Write("/usr/local/bin/mariadb-dump", "#!/bin/sh\nif rm /run/once 2>/dev/null; then mariadb blog -e 'TRUNCATE a_early' >/dev/null 2>&1 </dev/null & sleep 1; fi\nexec /usr/bin/mariadb-dump \"$@\"\n")
+		said := m.Sh("chmod +x /usr/local/bin/mariadb-dump; touch /run/once; timeout 120 golem-restic run; rm /usr/local/bin/mariadb-dump")
+		harness.Says(t, said, " is whole")
+		wantNoMention(t, said, "Warning")
+		wantOutput(m, "mariadb -N blog -e 'SELECT COUNT(*) FROM a_early'", "0\n")
 	})
 }

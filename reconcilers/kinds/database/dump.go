@@ -59,16 +59,16 @@ type dumpClient interface {
 	// attemptDump returns the tables that changed under the dump, also with an error. If such a change has ended the attempt,
 	// the error is a changeError.
 	attemptDump(ctx context.Context, attempt dumpAttempt, to io.Writer) (changed []string, err error)
-	dumpWarnings(ctx context.Context, database string) ([]string, error)
 	backUpRoles(ctx context.Context, to io.Writer) error
 }
 
 // A dumpAttempt is one run of the server's dump program.
 type dumpAttempt struct {
-	database string
-	compress bool
-	excused  []string // tables that changed in earlier attempts, and must not end this one
-	isLast   bool     // no changed table is a reason for another attempt
+	database   string
+	compress   bool
+	excused    []string // tables that changed in earlier attempts, and must not end this one
+	isUnlocked bool     // the tables without transactions are not locked, since that has failed too often
+	isLast     bool     // no changed table is a reason for another attempt
 }
 
 // tolerates reports whether the attempt counts although some tables have changed.
@@ -88,6 +88,9 @@ const (
 	maxAttempts      = 15
 )
 
+// maxLostLocks is the number of attempts that may fail to lock the tables without transactions. Each holds up their writers.
+const maxLostLocks = 3
+
 // maxPause limits the pause between two attempts. The pause is random, so that the attempts do not keep step with a writer.
 const maxPause = time.Second
 
@@ -97,6 +100,8 @@ type dumper struct {
 	client dumpClient
 	host   *host.Host
 	to     *os.File
+
+	lostLocks int
 }
 
 // Dump writes a database to an empty file, in pg_dump's custom format, or as the SQL of mariadb-dump. Applications can write
@@ -111,8 +116,9 @@ func (s Server) Dump(ctx context.Context, request Dump, to *os.File) (dumped Dum
 		dumped.Changed, err = d.run(ctx)
 		return err
 	})
-	if err == nil {
-		dumped.Warnings, err = s.client.dumpWarnings(ctx, request.Name)
+	if d.lostLocks >= maxLostLocks {
+		dumped.Warnings = []string{"may have its MyISAM and Aria tables from another moment than the others, since other clients kept golem " +
+			"from locking them. Change their engine: ALTER TABLE … ENGINE=InnoDB"}
 	}
 	return dumped, inOneLine(failed(err, "dump the database %s", request.Name))
 }
@@ -121,7 +127,7 @@ func (s Server) Dump(ctx context.Context, request Dump, to *os.File) (dumped Dum
 func (d *dumper) run(ctx context.Context) ([]string, error) {
 	var seen []string
 	for number := 1; ; number++ {
-		attempt := dumpAttempt{database: d.Name, compress: d.Compress, isLast: number >= lastAttempt}
+		attempt := dumpAttempt{database: d.Name, compress: d.Compress, isLast: number >= lastAttempt, isUnlocked: d.lostLocks >= maxLostLocks}
 		if attempt.isLast {
 			attempt.excused = seen
 		} else if number >= acceptingAttempt {
@@ -134,7 +140,9 @@ func (d *dumper) run(ctx context.Context) ([]string, error) {
 		if err != nil && (number == maxAttempts || !errors.As(err, new(changeError))) {
 			return nil, err
 		}
-		seen = lists.Union(seen, changed)
+		if seen = lists.Union(seen, changed); errors.Is(err, errLockLost) {
+			d.lostLocks++
+		}
 		_, err = d.to.Seek(0, io.SeekStart)
 		if err := cmp.Or(err, d.to.Truncate(0), d.host.Wait(ctx, rand.N(maxPause))); err != nil {
 			return nil, err

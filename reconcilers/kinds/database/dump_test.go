@@ -45,16 +45,17 @@ func TestADumpIsRepeatedUntilNoTableChangesUnderIt(t *testing.T) {
 		outcome           func(int) ([]string, error)
 		accepted, changed []string
 		attempts          int
-		fails             bool
+		fails, isUnlocked bool
 	}{
-		"a quiet database is dumped once":                {outcome: always(nil, nil), attempts: 1},
-		"a changed table causes another attempt":         {outcome: until(4, cache, nil), attempts: 5},
-		"so does a table that has vanished":              {outcome: until(2, nil, lost), attempts: 3},
-		"the tenth attempt counts, and names the table":  {outcome: always(cache, nil), attempts: 10, changed: cache},
-		"an accepted table causes three attempts":        {outcome: always(cache, nil), accepted: cache, attempts: 3, changed: cache},
-		"an accepted table excuses no other":             {outcome: until(5, []string{"cache", "orders"}, nil, "cache"), accepted: cache, attempts: 6, changed: cache},
-		"a dump that always breaks off fails in the end": {outcome: always(nil, lost), attempts: 15, fails: true},
-		"any other error is not retried":                 {outcome: always(nil, errors.New("a broken view")), attempts: 1, fails: true},
+		"a quiet database is dumped once":                 {outcome: always(nil, nil), attempts: 1},
+		"a changed table causes another attempt":          {outcome: until(4, cache, nil), attempts: 5},
+		"so does a table that has vanished":               {outcome: until(2, nil, lost), attempts: 3},
+		"the tenth attempt counts, and names the table":   {outcome: always(cache, nil), attempts: 10, changed: cache},
+		"an accepted table causes three attempts":         {outcome: always(cache, nil), accepted: cache, attempts: 3, changed: cache},
+		"an accepted table excuses no other":              {outcome: until(5, []string{"cache", "orders"}, nil, "cache"), accepted: cache, attempts: 6, changed: cache},
+		"a dump that always breaks off fails in the end":  {outcome: always(nil, lost), attempts: 15, fails: true},
+		"a lock that is not granted is tried three times": {outcome: until(3, nil, changeError{errLockLost}), attempts: 4, isUnlocked: true},
+		"any other error is not retried":                  {outcome: always(nil, errors.New("a broken view")), attempts: 1, fails: true},
 	} {
 		t.Run(rule, func(t *testing.T) {
 			to, err := os.Create(filepath.Join(t.TempDir(), "dump"))
@@ -66,6 +67,9 @@ func TestADumpIsRepeatedUntilNoTableChangesUnderIt(t *testing.T) {
 			changed, err := (&dumper{Dump: Dump{Accepted: c.accepted}, client: client, host: h, to: to}).run(t.Context())
 			if len(client.attempts) != c.attempts || (err != nil) != c.fails || !slices.Equal(changed, c.changed) {
 				t.Errorf("%d attempts gave %q and %v", len(client.attempts), changed, err)
+			}
+			if at := slices.IndexFunc(client.attempts, func(a dumpAttempt) bool { return a.isUnlocked }); (at == 3) != c.isUnlocked || (at >= 0) != c.isUnlocked {
+				t.Errorf("the first attempt without a lock has the index %d", at)
 			}
 			if text, _ := os.ReadFile(to.Name()); string(text) != fmt.Sprintf("%-*d", 20-c.attempts, c.attempts) {
 				t.Errorf("the file has %q", text)

@@ -16,33 +16,57 @@ import (
 
 	"golem/internal/lists"
 	"golem/internal/pattern"
+	"golem/reconcilers/host"
 )
 
 // mariadb-dump fails if a table was truncated or rebuilt since its snapshot. It does not notice that a table was renamed
 // into another's place. So golem compares the tables before and after the dump.
 
+// runDump is for a dump without the rows of an application.
 func (c *mariaClient) runDump(ctx context.Context, to io.Writer, args ...string) error {
-	cmd := c.command("mariadb-dump", append([]string{"--single-transaction", "--hex-blob", "--max-allowed-packet=1G"}, args...)...)
-	cmd.Sink, cmd.Timeout = to, restoreTimeout
-	_, err := c.do(ctx, cmd)
-	return explainMaria(err)
+	return (&floatRelay{client: c}).runDump(ctx, to, args...)
+}
+
+func (r *floatRelay) runDump(ctx context.Context, to io.Writer, args ...string) error {
+	args = append([]string{"--single-transaction", "--hex-blob", "--max-allowed-packet=1G"}, args...)
+	return r.run(ctx, args, func(cmd *host.Command) { cmd.Sink, cmd.Timeout = to, restoreTimeout })
 }
 
 // backUp dumps a database. It reads the tables in apart first, outside the transaction, so that no change of them can fail the dump.
-func (c *mariaClient) backUp(ctx context.Context, database string, apart []string, to io.Writer) error {
+// It calls hasBegun, which may be nil, once that transaction has its snapshot.
+func (c *mariaClient) backUp(ctx context.Context, database string, apart []string, to io.Writer, hasBegun func()) error {
 	args, _, err := c.dumpOptions(ctx, database)
 	if err != nil {
 		return err
 	}
-	if len(apart) > 0 {
-		if err := c.runDump(ctx, to, slices.Concat(args, []string{"--skip-single-transaction", "--skip-lock-tables", "--", database}, apart)...); err != nil {
-			return err
+	return c.withAllDigits(ctx, database, func(r *floatRelay) error {
+		if len(apart) > 0 {
+			if err := r.runDump(ctx, to, slices.Concat(args, []string{"--skip-single-transaction", "--skip-lock-tables", "--", database}, apart)...); err != nil {
+				return err
+			}
 		}
+		for _, table := range apart {
+			args = append(args, "--ignore-table="+database+"."+table)
+		}
+		return r.runDump(ctx, &markWatcher{Writer: to, mark: "\nCREATE TABLE ", seen: hasBegun}, append(args, "--routines", "--events", "--", database)...)
+	})
+}
+
+// backUpAtOneMoment is backUp, with the tables without transactions locked until the snapshot.
+func (c *mariaClient) backUpAtOneMoment(ctx context.Context, attempt dumpAttempt, apart []string, to io.Writer) error {
+	plain, err := c.plainTables(ctx, attempt.database)
+	if err != nil {
+		return err
 	}
-	for _, table := range apart {
-		args = append(args, "--ignore-table="+database+"."+table)
+	if len(plain) == 0 || attempt.isUnlocked {
+		return c.backUp(ctx, attempt.database, apart, to, nil)
 	}
-	return c.runDump(ctx, to, append(args, "--routines", "--events", "--", database)...)
+	lock, err := c.lockTables(ctx, attempt.database, plain)
+	if err != nil {
+		return err
+	}
+	err = c.backUp(ctx, attempt.database, lists.Union(apart, plain), to, lock.release)
+	return cmp.Or(lock.close(), err)
 }
 
 // gzipped compresses the output of a program.
@@ -63,15 +87,15 @@ func (c *mariaClient) attemptDump(ctx context.Context, attempt dumpAttempt, to i
 		return nil, err
 	}
 	apart := among(attempt.excused, slices.Collect(maps.Keys(before)))
-	dump := func(to io.Writer) error { return c.backUp(ctx, attempt.database, apart, to) }
+	dump := func(to io.Writer) error { return c.backUpAtOneMoment(ctx, attempt, apart, to) }
 	if attempt.compress {
 		err = gzipped(to, dump)
 	} else {
 		err = dump(to)
 	}
-	if mariaLostTable().MatchString(stderrOf(err)) {
+	if mariaLostTable().MatchString(stderrOf(err)) || errors.Is(err, errLockLost) {
 		err = changeError{err}
-	} else if err != nil {
+	} else if err != nil && !errors.As(err, new(changeError)) {
 		return nil, err
 	}
 	now, listErr := c.innoDBTables(ctx, attempt.database)
@@ -135,25 +159,4 @@ func (now innoDBTables) changedSince(before innoDBTables, dumpFailed bool) (chan
 	}
 	slices.Sort(changed)
 	return changed
-}
-
-// mariaWeakParts selects the tables without transactions, and the FLOAT columns without a fixed number of decimals.
-const mariaWeakParts = `SELECT JSON_ARRAY(ENGINE, TABLE_NAME) FROM information_schema.TABLES
-WHERE TABLE_SCHEMA = %s AND ENGINE IN ('MyISAM', 'Aria') AND TABLE_TYPE <> 'SEQUENCE';
-SELECT JSON_ARRAY('FLOAT', CONCAT(TABLE_NAME, '.', COLUMN_NAME)) FROM information_schema.COLUMNS
-WHERE TABLE_SCHEMA = %[1]s AND DATA_TYPE = 'float' AND NUMERIC_SCALE IS NULL AND IS_GENERATED = 'NEVER'
-  AND BINARY TABLE_NAME NOT IN (SELECT BINARY TABLE_NAME FROM information_schema.VIEWS WHERE TABLE_SCHEMA = %[1]s)`
-
-func (c *mariaClient) dumpWarnings(ctx context.Context, database string) (warnings []string, err error) {
-	weak, err := c.queryGroups(ctx, fmt.Sprintf(mariaWeakParts, quoteMariaText(database)))
-	for _, engine := range []string{"MyISAM", "Aria"} {
-		if tables := lists.Union(weak[engine]); len(tables) > 0 {
-			warnings = append(warnings, fmt.Sprintf("may have %s from another moment than the other tables. Change the engine: ALTER TABLE … ENGINE=InnoDB",
-				named(engine+" table", tables)))
-		}
-	}
-	if columns := lists.Union(weak["FLOAT"]); len(columns) > 0 {
-		warnings = append(warnings, fmt.Sprintf("rounds %s to six digits. Change the type: ALTER TABLE … MODIFY … DOUBLE", named("FLOAT column", columns)))
-	}
-	return warnings, err
 }

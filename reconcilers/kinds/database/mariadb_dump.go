@@ -78,10 +78,11 @@ func (c *mariaClient) dump(ctx context.Context, db databaseEntry, to io.Writer) 
 	// Skip locks: inserts into a locked table fail if a column's default is a sequence, and a view without its definer cannot
 	// be locked. The later comparison of checksums detects writes during the dump.
 	args = append(args, "--skip-add-locks", "--skip-lock-tables")
-	cmd := c.command("mariadb-dump", append(args, "--databases", "--", db.Name)...)
-	cmd.Sink, cmd.Awaited = to, true
-	if _, err := c.do(ctx, cmd); err != nil {
-		return explainMaria(err)
+	err = c.withAllDigits(ctx, db.Name, func(r *floatRelay) error {
+		return r.run(ctx, append(args, "--databases", "--", db.Name), func(cmd *host.Command) { cmd.Sink, cmd.Awaited = to, true })
+	})
+	if err != nil {
+		return err
 	}
 	_, err = fmt.Fprintf(to, "%s%sALTER DATABASE %s COMMENT %s;\n", mariaDumpSession, withdraw, name, quoteMariaText(db.Comment))
 	return err

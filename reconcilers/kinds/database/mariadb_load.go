@@ -290,7 +290,7 @@ func (c *mariaClient) saveAside(ctx context.Context, l *loading) (string, error)
 func (c *mariaClient) saveDump(ctx context.Context, l *loading, database, file string, objects []byte) (string, error) {
 	return l.save(ctx, file, nil, func(ctx context.Context, f *os.File) error {
 		return gzipped(f, func(plain io.Writer) error {
-			if err := c.backUp(ctx, database, nil, plain); err != nil {
+			if err := c.backUp(ctx, database, nil, plain, nil); err != nil {
 				return err
 			}
 			_, err := plain.Write(objects)

@@ -84,5 +84,3 @@ func (c *postgresClient) attemptDump(ctx context.Context, attempt dumpAttempt, t
 	})
 	return changed, err
 }
-
-func (*postgresClient) dumpWarnings(context.Context, string) ([]string, error) { return nil, nil }

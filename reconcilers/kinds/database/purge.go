@@ -119,7 +119,7 @@ const byHand = "or save and drop the database yourself"
 func differsHint(engine string) string {
 	return map[string]string{
 		postgresql: "stop the programs that write to it, and refresh its materialized views; " + byHand,
-		mariadb:    "stop the programs and events that write to it, and make FLOAT columns DOUBLE, since a dump rounds them; " + byHand,
+		mariadb:    "stop the programs and events that write to it; " + byHand,
 	}[engine]
 }
 
