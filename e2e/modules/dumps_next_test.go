@@ -16,10 +16,29 @@ func TestNoSettingOrMissingExtensionCostsADumpItsRows(t *testing.T) {
 	m.SQL("postgresql", "shop", `CREATE TYPE state AS ENUM ('open'); CREATE TABLE orders (id serial PRIMARY KEY, state state DEFAULT 'open');
 INSERT INTO orders (state) VALUES ('open'), ('open'); CREATE EXTENSION fuzzystrmatch;
 CREATE VIEW sounds AS SELECT soundex(state::text) FROM orders; GRANT SELECT ON sounds TO PUBLIC`)
+	m.Sh("mariadb blog -e 'BEGIN; INSERT INTO posts SELECT 1 FROM DUAL WHERE FALSE; DO SLEEP(600)' >/dev/null 2>&1 &") // the dump cannot lock posts
+	const sleeper = "SELECT ID FROM information_schema.PROCESSLIST WHERE STATE = 'User sleep'"
+	m.Until("the transaction is open", func() bool { return m.SQL("mariadb", "blog", sleeper) != "" })
 	backUpWhole(m)
+	m.SQL("mariadb", "blog", "KILL "+m.SQL("mariadb", "blog", sleeper))
 
 	siteRule(t, m, "the status repeats the warnings of the last backup", func(t *testing.T) {
-		harness.Says(t, oneLine(m.Golem(0, "status").Stdout), "the last backup warned: The dump of mariadb-blog may have the MyISAM table posts")
+		harness.Says(t, oneLine(m.Golem(0, "status").Stdout), "the last backup warned: The dump of mariadb-blog may have its MyISAM and Aria tables from another moment")
+	})
+	siteRule(t, m, "require_tls is refused on a server without TLS", func(t *testing.T) {
+		if m.SQL("mariadb", "blog", "SELECT 1 FROM DUAL WHERE @@have_ssl = 'YES'") != "" {
+			t.Skip("this MariaDB makes its own certificate")
+		}
+		declare := func(line string) {
+			declareDataServer(m, "scroll \"far\" {\ndatabase_user \"far\" {\nengine = \"mariadb\"\nhost = \"192.0.2.2\"\npassword = \"a long one\"\n"+line+"\n}\n}\n")
+		}
+		const accounts = "mariadb -N -e \"SELECT COUNT(*) FROM mysql.user WHERE User = 'far'\""
+		declare("require_tls = true")
+		a := m.Run("golem", "apply", "--auto-approve", machine.Site)
+		wantOutput(m, accounts, "0\n")
+		declare(harness.Cures(t, a.Stdout+a.Stderr)[0])
+		m.Apply()
+		wantOutput(m, accounts, "1\n")
 	})
 	siteRule(t, m, "the database postgres is saved if it has only an extension", func(t *testing.T) {
 		m.SQL("postgresql", "postgres", "DROP EXTENSION hstore")

@@ -20,16 +20,38 @@ func TestAServerThatItsPackageStartsGetsItsRestoredData(t *testing.T) {
 	old := bootWithStore(t, store)
 	declareWithBackup(old, redis, `paths = ["/home"]`)
 	old.Apply()
-	old.Sh("useradd -m ada; useradd -m bob; echo saved >/home/ada/page; redis-cli set key saved; redis-cli save")
-	harness.Says(t, old.Sh("mv /etc/golem-restic.d/redis /run/item; golem-restic run; ! golem-restic check 2>&1; mv /run/item /etc/golem-restic.d/redis"),
-		`A server runs on /var/lib/redis, so that needs a dataset with stop = ["redis-server"].`)
-	harness.Says(t, old.Must("golem-restic", "run"), `Write stop = ["redis-server"] in the dataset redis.`)
+	old.Sh("useradd -m ada; useradd -m bob; echo saved >/home/ada/page")
+	const starts = "systemctl show --value -p InvocationID redis-server"
+	backUpRunning := func() {
+		t.Helper()
+		before := old.Sh(starts)
+		backUpWhole(old)
+		wantOutput(old, starts, before)
+	}
+	old.Sh("redis-cli config set save ''; redis-cli set key cached")
+	backUpRunning()
+	old.Sh("systemctl restart redis-server; redis-cli set key saved; chmod a-w /var/lib/redis")
+	resticRefuses(old, "its SAVE fails, so it would lose its keys. To accept such a copy, write stop = [] in the dataset redis.", "run")
+	old.Sh("chmod u+w /var/lib/redis")
+	declareWithBackup(old, strings.Replace(redis, `{ paths = ["/var/lib/redis"] }`, "{\npaths = [\"/var/lib/redis\"]\nstop = []\n}", 1), `paths = ["/home"]`)
+	old.Apply()
+	backUpRunning()
+	declareWithBackup(old, redis, `paths = ["/home"]`)
+	harness.Says(t, oneLine(old.Apply().Stdout), "stop any database server")
+	wantOutput(old, "ls /var/lib/redis; redis-cli get key", "saved\n")
+	harness.SaysAll(t, old.Must("golem-restic", "run"), "redis-server runs on /var/lib/redis, so it stops for a moment.", " is whole")
 	harness.Says(t, old.Sh("userdel -r bob 2>&1; golem-restic restore latest paths"), "bob owns restored files")
 	wantOutput(old, "getent shadow bob | cut -d: -f8", "1\n") // a deleted user gets no login
 
 	m := bootWithStore(t, store)
 	declareWithBackup(m, redis, takingOver, `paths = ["/home/ada"]`) // a narrower path comes back, too
 	fetchKey(m)
+	declareWithBackup(m, strings.Replace(redis, `dataset "redis"`, `dataset "keys"`, 1), takingOver, `paths = ["/home/ada"]`)
+	harness.SaysAll(t, oneLine(m.ApplyFails(3)), "The snapshot has no data keys, but it has redis", "write its old name")
+	if m.Installed("redis-server") != "" {
+		t.Error("the server of the renamed dataset is installed")
+	}
+	declareWithBackup(m, redis, takingOver, `paths = ["/home/ada"]`)
 	m.Apply()
 	wantOutput(m, "redis-cli get key; cat /home/ada/page; systemctl is-active redis-server", "saved\nsaved\nactive\n")
 }

@@ -26,8 +26,9 @@ func wantNoMention(t *testing.T, output, text string) {
 	}
 }
 
-// busyDatabase has a PostgreSQL whose 60,000 rows change all the time, with a checkpoint after each change.
-const busyDatabase = `scroll "photos" {
+// busyDatabases has a PostgreSQL under pgbench with a checkpoint each second, a Redis whose shell passes no signal on, and a Redis with
+// a password that saves nothing.
+const busyDatabases = `scroll "photos" {
   compose "photos" {
     %s
     content = <<-EOT
@@ -36,73 +37,110 @@ const busyDatabase = `scroll "photos" {
           image: "postgres:host"
           network_mode: none
           volumes: ["rows:/var/lib/postgresql/data"]
-          stop_grace_period: 2m
+          command: [start, -c, fsync=off]
         app:
           image: "postgres:host"
           network_mode: "service:db"
           environment: [PGHOST=127.0.0.1]
           tmpfs: [/var/lib/postgresql/data]
+          volumes: ["/usr:/host:ro"]
           depends_on: [db]
-          stop_grace_period: 2m
           command:
             - sh
             - -c
             - |
               trap exit TERM
-              while :; do
-                psql -qc 'CREATE TABLE photos (id int PRIMARY KEY, stars int); INSERT INTO photos SELECT generate_series(1, 60000), 0' 2>/dev/null
-                psql -qc 'UPDATE photos SET stars = stars + 1 WHERE random() < 0.02' -c CHECKPOINT
-                sleep 0.2
-              done
-      volumes: { rows: {} }
+              bench=$$(echo /host/lib/postgresql/*/bin/pgbench)
+              until psql -qc 'TABLE pgbench_branches' || $$bench -qi; do sleep 1; done
+              $$bench -n -R 100 -T 9999 &
+              while :; do psql -qc CHECKPOINT; sleep 1; done
+        keys:
+          image: redis
+          network_mode: none
+          volumes: ["keys:/data"]
+          command: [/bin/busybox, sh, -c, "redis-server; true"]
+        cache:
+          image: redis
+          network_mode: none
+          volumes: ["cache:/data"]
+          command: [redis-server, --requirepass, secret, --save, ""]
+      volumes: { rows: {}, keys: {}, cache: {} }
     EOT
+  }
+}
+scroll "queue" {
+  directory "/srv/queue" {}
+  dataset "queue" { paths = ["/srv/queue"] }
+  container "queue" {
+    engine  = "podman"
+    image   = "localhost/redis"
+    command = ["redis-server"]
+    mounts  = [{ source = "/srv/queue", target = "/data" }]
   }
 }
 `
 
-// checkSavedRows starts a server on the newest snapshot's files, checks its tables and indexes, and counts the rows.
-const checkSavedRows = `cd /var/tmp; rm -rf copy data; bin=$(echo /usr/lib/postgresql/*/bin); volume=/var/lib/docker/volumes/photos_rows/_data
-golem-restic restic restore -q --tag whole latest --target copy --include $volume >/dev/null; mv copy$volume data
-runuser -u postgres -- sh -ec "$bin/pg_ctl -sw -t 300 -D data -l data/log -o '-p 5544 -k /var/tmp -c fsync=off' start; export PGPORT=5544 PGHOST=/var/tmp
-test ! -e $bin/pg_amcheck || $bin/pg_amcheck --install-missing --heapallindexed --table photos postgres
-$bin/psql -XAtc 'SELECT count(*) FROM photos'; $bin/pg_ctl -s -m immediate -D data stop"`
+// importRedis packs the host's Redis for both engines.
+const importRedis = `set -- /usr/bin/redis-server /usr/bin/redis-cli
+tar -chf /var/tmp/redis.tar /bin/busybox "$@" $(ldd "$@" | grep -o '/[^ ]* (' | tr -d '(' | sort -u) 2>/dev/null
+for engine in docker podman; do $engine import --change 'WORKDIR /data' --change 'ENV PATH=/usr/bin' /var/tmp/redis.tar redis 2>&1; done`
 
-func TestAProjectsRunningDatabaseIsNamedUntilItsOwnerChooses(t *testing.T) {
+// checkSaved starts servers on the newest snapshot's files. It checks PostgreSQL's indexes and pgbench's sums, and wants at least $1
+// transactions. Then it prints the accounts, and the keys of each Redis.
+const checkSaved = `cd /var/tmp; rm -rf copy data; bin=$(echo /usr/lib/postgresql/*/bin); volumes=/var/lib/docker/volumes
+golem-restic restic restore -q --tag whole latest --target copy --include $volumes --include /srv/queue >/dev/null; mv copy$volumes/photos_rows/_data data
+runuser -u postgres -- sh -ec "$bin/pg_ctl -sw -t 300 -D data -l data/log -o '-p 5544 -k /var/tmp -c fsync=off' start; export PGPORT=5544 PGHOST=/var/tmp
+test ! -e $bin/pg_amcheck || $bin/pg_amcheck --install-missing --heapallindexed --table 'pgbench_*' postgres
+$bin/psql -XAtc 'SELECT count(*), sum(abalance) = (SELECT sum(delta) FROM pgbench_history), (SELECT count(*) >= $1 FROM pgbench_history) FROM pgbench_accounts'
+$bin/pg_ctl -s -m immediate -D data stop"
+for dir in copy$volumes/photos_keys/_data copy/srv/queue; do redis-check-rdb $dir/dump.rdb | grep -o '[0-9]* keys read'; done`
+
+func TestWithNothingSetABackupHasEveryRowAndKeyOfRunningContainers(t *testing.T) {
 	machine.NeedCompose(t)
 	t.Parallel()
-	m, declare := bootProjectHost(t, t.TempDir())
+	m, declare := bootProjectHost(t, t.TempDir(), "verify = false")
 	m.ImportPostgreSQL()
-	const advice, warning = "Write stop_for_backup = true for a short stop", "the last backup warned: a database runs while its files"
-	declare(fmt.Sprintf(busyDatabase, ""))
-	harness.Says(t, oneLine(m.Apply().Stdout), advice)
-	m.Until("the table is there", func() bool {
-		return m.Run("sh", "-c", "docker exec $(docker ps -qf name=photos.db) psql -c 'TABLE photos LIMIT 1'").Code == 0
-	})
+	m.InstallFromDebian("libatomic1", "libjemalloc2", "liblzf1", "redis-tools")
+	m.Sh("ln -s redis-check-rdb /usr/bin/redis-server; " + importRedis)
+	declare(fmt.Sprintf(busyDatabases, ""))
+	harness.Says(t, oneLine(m.Apply().Stdout), "each backup stops its databases for a moment")
+	in := func(service string) string { return "docker exec $(docker ps -qf name=photos." + service + ") " }
+	committed := func() string {
+		return strings.TrimSpace(m.Run("sh", "-c", in("db")+"psql -XAtc 'SELECT count(*) FROM pgbench_history HAVING count(*) > 0'").Stdout)
+	}
+	m.Until("pgbench runs", func() bool { return committed() != "" })
+	cache := in("cache") + "redis-cli --no-auth-warning -a secret "
+	m.Sh(cache + "set key cached")
+
+	for _, round := range steady.Some(t, 20, 2) {
+		t.Log("round", round)
+		keys := strings.Fields(m.Sh(`for cli in "` + in("keys") + `" "podman exec queue"; do
+$cli redis-cli eval 'local n = redis.call("dbsize") for i = 1, 50 do redis.call("set", n + i, i) end return n + 50' 0; done
+rm -f /var/lib/docker/volumes/photos_keys/_data/dump.rdb /srv/queue/dump.rdb`))
+		before := committed()
+		m.Must("systemctl", "start", "golem-restic")
+		wantOutput(m, "set -- "+before+"; "+checkSaved, fmt.Sprintf("100000|t|t\n%s keys read\n%s keys read\n", keys[0], keys[1]))
+		wantOutput(m, in("keys")+"redis-cli dbsize; podman exec queue redis-cli dbsize; "+cache+"get key", keys[0]+"\n"+keys[1]+"\ncached\n")
+	}
+	log := m.Must("journalctl", "-u", "golem-restic")
+	harness.Says(t, log, " is whole")
+	wantNoMention(t, log, "killed")
+	wantNoMention(t, m.Golem(0, "status").Stdout, "warned")
+	m.Settled()
+
+	t.Log("the stopped containers are no drift, and start again after a kill")
+	m.Write("/usr/local/bin/restic", faultyProgram)
+	m.Write("/run/fault", "restic backup*whole*\ngolem plan --detailed-exitcode "+machine.Site+" >/run/plan 2>&1; echo $? $(docker ps -q | wc -l) $(podman ps -q) >/run/seen; kill -9 $PPID\n")
+	m.Sh("chmod +x /usr/local/bin/restic; ! systemctl start golem-restic 2>&1; rm /usr/local/bin/restic")
+	t.Log(m.Read("/run/plan"))
+	wantOutput(m, "cat /run/seen; docker ps -q | wc -l; podman ps -q | wc -l", "0 1\n4\n1\n")
+
 	const listStarts = "docker inspect --format '{{.State.StartedAt}}' $(docker ps -q)"
 	starts := m.Sh(listStarts)
-
-	said := m.Must("golem-restic", "run")
-	harness.Says(t, said, "may be unusable")
-	wantNoMention(t, said, "whole")
-	status := m.Golem(3, "status").Stdout
-	harness.SaysAll(t, oneLine(status), "a database of the project photos", advice, warning)
-	plan := m.Plan()
-	harness.SaysAll(t, oneLine(plan), "The service db has a database", advice)
-	t.Log(said, status, plan)
-	harness.Says(t, m.Golem(0, "adopt", "compose", "photos", "--print-only", "--state", "/root/other/planroom.db").Stdout, "stop_for_backup = true")
-
-	declare(fmt.Sprintf(busyDatabase, "stop_for_backup = false"))
-	wantNoMention(t, m.Apply().Stdout, advice)
-	harness.Says(t, oneLine(m.Golem(0, "status").Stdout), warning)
-	wantOutput(m, listStarts, starts)
-
-	declare(fmt.Sprintf(busyDatabase, "stop_for_backup = true"))
+	declare(fmt.Sprintf(busyDatabases, "stop_for_backup = false"))
 	m.Apply()
-	for range steady.Some(t, 20, 2) {
-		harness.Says(t, m.Must("golem-restic", "run"), " is whole")
-		wantOutput(m, checkSavedRows, "60000\n")
-	}
-	wantNoMention(t, m.Golem(0, "status").Stdout, "warned")
+	backUpWhole(m)
+	wantOutput(m, listStarts, starts)
 }
 
 // anonymousProject has two anonymous volumes at one mount point. Each has the file "running" for as long as its service runs.

@@ -103,18 +103,25 @@ func TestAFullRepositoryTakesBackupsAgainWithALowerKeepSnapshots(t *testing.T) {
 	backUpWhole(m)
 }
 
-func TestMailThatIsRenamedAllTheTimeIsWholeWithStop(t *testing.T) {
+func TestMailThatIsRenamedAllTheTimeIsWhole(t *testing.T) {
 	t.Parallel()
 	m := bootWithStore(t, t.TempDir())
-	m.Sh("mkdir /srv/mail; cd /srv/mail; seq 1000 | split -l 1 -a 3")
-	declareWithBackup(m, datasetLeaf("mail", `stop = ["flags"]`)+`scroll "flags" {
-  process "flags" { command = ["/usr/bin/perl", "-e", "while (1) { for (</srv/mail/*>) { rename $_, /S$/ ? s/S$//r : $_ . 'S'; select undef, undef, undef, 0.002 } }"] }
+	m.Sh("mkdir /srv/mail; cd /srv/mail; seq 1000 | split -l 1 -a 3; ln -s /usr/bin/perl /opt/dovecot")
+	backUp := func(program string, arguments ...string) {
+		t.Helper()
+		declareWithBackup(m, datasetLeaf("mail", arguments...)+`scroll "flags" {
+  process "flags" { command = ["`+program+`", "-e", "while (1) { for (</srv/mail/a* /srv/mail/b*>) { rename $_, /S$/ ? s/S$//r : $_ . 'S'; select undef, undef, undef, 0.002 } }"] }
 }
 `)
-	m.Apply()
-	for range 3 {
-		wantOutput(m, "golem-restic run >/dev/null; golem-restic restic ls latest | grep -c ^/srv/mail/", "1000\n")
+		m.Apply()
+		for range 2 {
+			wantOutput(m, "golem-restic run >/dev/null; golem-restic restic ls latest | grep -c '^/srv/mail/[ab]'", "1000\n")
+		}
 	}
+	m.Write("/srv/mail/dovecot-uidlist", "3 V1\n")
+	backUp("/opt/dovecot")
+	m.Must("rm", "/srv/mail/dovecot-uidlist")
+	backUp("/usr/bin/perl", `stop = ["flags"]`)
 	wantOutput(m, "golem-restic restore latest mail >/dev/null; systemctl is-active flags; systemctl stop flags; ls /srv/mail | wc -l", "active\n1000\n")
 }
 

@@ -59,7 +59,7 @@ directory "/var/vmail" {
 }
 dataset "mail" { # for the module restic, if the host has it
   paths  = ["/var/vmail"]
-  stop   = ["dovecot"]          # a mail that is renamed during the backup would be missed
+  stop   = ["dovecot"]          # also while a restore moves the mail
   ignore = ["/var/lib/dovecot"] # Dovecot makes these files anew
 }
 

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"golem/reconcilers/backup/interlock"
-	"golem/reconcilers/data/pending"
 )
 
 // A backup makes one snapshot: it runs the other parts in order.
@@ -28,7 +27,7 @@ type backup struct {
 	passes      *twoPasses
 	maintenance *maintenance
 	searcher    *searcher
-	users       fileUsers
+	servers     serverStopper
 
 	draft *draft // set by begin
 }
@@ -60,11 +59,7 @@ func (b *backup) run(ctx context.Context) error {
 		}
 		return errors.Join(err, startErr, b.state.remove(runningFile))
 	}
-	if s := b.draft.snapshot; s.HasLiveDatabase {
-		b.out.sayf("Backup %d is made, but its copy of a running database may be unusable.", s.Serial)
-	} else {
-		b.out.sayf("Backup %d is whole.", s.Serial)
-	}
+	b.out.sayf("Backup %d is whole.", b.draft.snapshot.Serial)
 	return errors.Join(startErr, b.state.remove(failureFile, runningFile), b.stopper.forgetFailedNight(ctx))
 }
 
@@ -85,8 +80,7 @@ func (b *backup) write(ctx context.Context) error {
 	case err != nil:
 		return failf("No backup was made: %s.", causeOf(err))
 	}
-	err = errors.Join(b.uploader.checkWhole(ctx, b.draft),
-		b.state.saveUnlessEmpty(warningsFile, b.out.warnings), b.state.saveUnlessEmpty(pending.ProjectDatabasesFile, b.draft.projectDatabases()))
+	err = errors.Join(b.uploader.checkWhole(ctx, b.draft), b.state.saveUnlessEmpty(warningsFile, b.out.warnings))
 	if b.passes.first.id != "" {
 		b.maintenance.forgetFirstPasses(ctx)
 	}
@@ -110,13 +104,20 @@ func (b *backup) dump(ctx context.Context) error {
 
 // save uploads the dumps and the files.
 func (b *backup) save(ctx context.Context) (err error) {
-	if len(b.draft.stoppedCopies()) > 0 {
-		b.draft, err = b.passes.save(ctx, b.draft)
+	if b.scanner.inUse, err = b.servers.filesInUse(); err != nil {
 		return err
 	}
-	b.scanner.scanItems(ctx, b.draft.copies)
-	b.draft.snapshot.HasLiveDatabase = b.users.warnOfRunningDatabases(ctx, b.draft, b.out)
-	return b.uploader.upload(ctx, b.draft)
+	dumped, d := b.draft.clone(), b.draft
+	b.scanner.scanItems(ctx, d.copies)
+	live, _ := b.servers.find(ctx, d) // watch reports an error that lasts
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if len(d.items.values("stop")) > 0 || slices.ContainsFunc(live, func(s liveServer) bool { return s.obstacle == "" }) {
+		b.draft, err = b.passes.save(ctx, dumped, d)
+		return err
+	}
+	return b.servers.watch(ctx, d, nil, func() error { return b.uploader.upload(ctx, d) })
 }
 
 // begin checks that this host may write, and finds the items.
@@ -139,6 +140,11 @@ func (b *backup) begin(ctx context.Context) (err error) {
 	}
 	for _, name := range []string{keyFile, fingerprintFile} {
 		if err := os.WriteFile(b.dirs.meta+"/"+name, []byte(b.state.files[name]), 0o600); err != nil {
+			return err
+		}
+	}
+	if strings.HasPrefix(b.state.text(inputsFile), restoreNone+" ") {
+		if err := os.WriteFile(b.dirs.meta+"/"+leftNoneFile, nil, 0o600); err != nil {
 			return err
 		}
 	}

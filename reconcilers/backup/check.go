@@ -3,10 +3,8 @@ package backup
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
-	"path"
 	"slices"
 	"strings"
 	"time"
@@ -28,7 +26,6 @@ type checker struct {
 	resolver  *resolver
 	inventory *inventory
 	searcher  *searcher
-	users     fileUsers
 	schedule  string
 }
 
@@ -70,7 +67,7 @@ func (c *checker) check(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(c.checkStopsAreChosen(ctx, all, isInRun), c.checkCovered(ctx, all)); err != nil {
+	if err := c.checkCovered(ctx, all); err != nil {
 		return err
 	}
 	for _, it := range all.sorted() {
@@ -146,15 +143,6 @@ func (c *checker) checkCovered(ctx context.Context, all items) error {
 	}
 	if slices.ContainsFunc(found, func(f finding) bool { return anonymousVolume().MatchString(f.name) }) {
 		text += " A volume without a name would not return to its container: copy its files into a named volume, and mount that one."
-	}
-	for _, dir := range slices.DeleteFunc(found, func(f finding) bool { return !path.IsAbs(f.name) || isShared(f.name) }) {
-		services, _, err := c.users.find(ctx, []string{dir.name}, nil)
-		if err != nil {
-			return err
-		}
-		if len(services) > 0 {
-			text += fmt.Sprintf(" A server runs on %s, so that needs a dataset with %s.", host.Quoted(dir.name), stopArgument(services))
-		}
 	}
 	return failf("%s Add each to a dataset, or to the input paths or ignore, and run: golem-restic run", text)
 }

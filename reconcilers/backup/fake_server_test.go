@@ -22,10 +22,11 @@ type fakeServer struct {
 	missing  []database.Missing
 	// unloadable is the database whose dump does not load.
 	unloadable string
+	dataDir    string
 }
 
 func (s *fakeServer) find(context.Context) []server {
-	return []server{{serverClient: s, Engine: "postgresql", Databases: slices.Sorted(maps.Keys(s.rows))}}
+	return []server{{serverClient: s, Engine: "postgresql", DataDir: s.dataDir, Databases: slices.Sorted(maps.Keys(s.rows))}}
 }
 
 func (s *fakeServer) Keys(name string) []scrolls.Key {

@@ -2,18 +2,27 @@ package backup
 
 import (
 	"context"
+	"fmt"
 	"maps"
+	"os"
 	"slices"
+	"strings"
+	"syscall"
 	"time"
 
+	"golem/reconcilers/backup/hostunits"
 	"golem/reconcilers/kinds/compose"
+	"golem/reconcilers/system/stopped"
 )
 
 // fakeUnits simulates systemd and docker.
 type fakeUnits struct {
-	rig       *rig
-	isRunning map[string]bool // has each unit of the host
-	volumes   []compose.AnonymousVolume
+	rig        *rig
+	isRunning  map[string]bool // has each unit of the host
+	volumes    []compose.AnonymousVolume
+	commands   map[string]string // by unit
+	containers []hostunits.Container
+	processes  []fakeProcess
 }
 
 func (u *fakeUnits) running() []string {
@@ -37,6 +46,7 @@ func (u *fakeUnits) set(ctx context.Context, names []string, isRunning bool) err
 		for _, name := range names {
 			u.isRunning[name] = isRunning
 		}
+		u.showProcesses()
 		return nil
 	})
 }
@@ -62,3 +72,54 @@ func (u *fakeUnits) AnonymousVolumesOf(context.Context, string) ([]compose.Anony
 func (u *fakeUnits) MainPID(context.Context, string) (string, error) { return "0", nil }
 
 func (u *fakeUnits) ForgetFailure(context.Context, string) error { return nil }
+
+func (u *fakeUnits) Describe(_ context.Context, unit string) (hostunits.Service, error) {
+	return hostunits.Service{Command: u.commands[unit], CanStartAgain: u.isRunning[unit]}, nil
+}
+
+func (u *fakeUnits) Containers(_ context.Context, engine string) ([]hostunits.Container, error) {
+	return slices.DeleteFunc(slices.Clone(u.containers), func(k hostunits.Container) bool { return k.Engine != engine || !u.isRunning[k.Line()] }), nil
+}
+
+func (u *fakeUnits) StopsWith(_ context.Context, k hostunits.Container) ([]string, error) {
+	return []string{k.Line()}, nil
+}
+
+func (u *fakeUnits) StopServer(ctx context.Context, k hostunits.Container, _ int, _ syscall.Signal, _ time.Duration) ([]string, error) {
+	return u.Stop(ctx, []string{k.Line()})
+}
+
+// A fakeProcess has a directory in /proc for as long as its unit or container runs.
+type fakeProcess struct {
+	pid            int
+	name, dir      string
+	owner, cgroups string
+}
+
+// startServer starts a program in a directory. Its owner is a service, the line of a container, or "".
+func (u *fakeUnits) startServer(name, dir, owner string) (pid int) {
+	p := fakeProcess{pid: 5_000_000 + len(u.processes), name: name, dir: dir, owner: owner, cgroups: "0::/system.slice/" + owner}
+	u.rig.must(os.MkdirAll(u.rig.root+dir, 0o755))
+	if u.processes = append(u.processes, p); owner != "" {
+		u.isRunning[owner] = true
+	}
+	u.showProcesses()
+	return p.pid
+}
+
+func (u *fakeUnits) showProcesses() {
+	r := u.rig
+	for _, p := range u.processes {
+		dir := fmt.Sprint("/proc/", p.pid)
+		if r.must(os.RemoveAll(r.root + dir)); p.owner != "" && !u.isRunning[p.owner] {
+			continue
+		}
+		r.write(dir+"/comm", p.name+"\n")
+		r.write(dir+"/stat", fmt.Sprintf("%d (%s) S 1%s\n", p.pid, p.name, strings.Repeat(" 0", 48)))
+		r.write(dir+"/cgroup", p.cgroups+"\n")
+		r.must(os.Symlink(r.root+p.dir, r.root+dir+"/cwd"))
+		if !strings.HasPrefix(p.owner, stopped.ContainerPrefix) {
+			r.must(os.Symlink(r.root, r.root+dir+"/root"))
+		}
+	}
+}

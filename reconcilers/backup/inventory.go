@@ -26,11 +26,11 @@ type draft struct {
 type itemCopy struct {
 	*item
 	manifest
-	sqliteFiles  []sqliteFile
-	uncopied     map[string]string // the SQLite files that are saved as they are, with the reason
-	malformed    []string          // those of them that SQLite rejects, and that have no journal
-	oddLink      string            // one of the links whose target is not UTF-8
-	databaseDirs []string          // the directories that have the files of a database server
+	sqliteFiles []sqliteFile
+	uncopied    map[string]string // the SQLite files that are saved as they are, with the reason
+	malformed   []string          // those of them that SQLite rejects, and that have no journal
+	oddLink     string            // one of the links whose target is not UTF-8
+	serverData
 }
 
 func (c *itemCopy) addFaultf(format string, args ...any) {

@@ -31,7 +31,13 @@ func inputsFromEnvironment() inputs {
 func (in inputs) String() string {
 	return fmt.Sprintf("%s %t %t", in.restore, in.takeOver, in.readOnly)
 }
-func (in inputs) wantsData() bool { return in.restore != "" && in.restore != "none" }
+func (in inputs) wantsData() bool { return in.restore != "" && in.restore != restoreNone }
+
+// restoreNone is the value of the input restore that makes a new host start empty.
+const restoreNone = "none"
+
+// leftNoneFile is in a snapshot's manifests if its host's scroll still had restoreNone.
+const leftNoneFile = "left-none"
 
 // A joiner connects a host to the repository: it chooses the host's data, its key for secrets, and its role.
 type joiner struct {
@@ -146,6 +152,9 @@ func (j *joiner) chooseData(ctx context.Context, in inputs) (news string, err er
 	case in.restore == "" && len(j.repository.snapshots) > 0:
 		return "", failf("The repository has another host's data, up to %s. To load it, apply with restore = \"latest\". "+
 			"To go on without it, give this server a repository of its own, or apply with restore = \"none\".", describe(j.repository.snapshots.Newest()))
+	case j.state.isNewHost() && j.hasLeftNone(ctx):
+		return "", failf("restore = \"none\" was meant for the last server, which has saved data since, up to %s. To load that data, write restore = \"latest\". "+
+			"To start empty again, give this server a repository of its own.", describe(j.repository.snapshots.Newest()))
 	case j.state.isNewHost() && in.readOnly:
 		news = "This host is now read-only."
 	}
@@ -153,6 +162,13 @@ func (j *joiner) chooseData(ctx context.Context, in inputs) (news string, err er
 		return "", err
 	}
 	return news, j.jobs.dropAll(j.dirs.pending)
+}
+
+// hasLeftNone reports whether the host of the latest snapshot had restoreNone, too. A snapshot that cannot be read does not count,
+// since that is a reason to start empty.
+func (j *joiner) hasLeftNone(ctx context.Context) bool {
+	from, err := j.repository.openSnapshot(ctx, series.Latest)
+	return err == nil && from.meta.has(leftNoneFile)
 }
 
 // checkChoiceIsMoot accepts the input "restore" on a host that already has its data. It fails if the input names a

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"golem/reconcilers/backup/hostunits"
 	"golem/reconcilers/data/series"
 )
 
@@ -87,6 +88,11 @@ func TestLawAnInterruptedBackupLosesNoSnapshotAndTheNextOneGoesOn(t *testing.T) 
 	atEachStep(t, func(t *testing.T, interrupt func(*rig, ...string)) {
 		r := newShop(t)
 		r.settings.keep = []string{"--keep-last=1"}
+		r.declare("keys", "path ROOT/srv/keys")
+		queue := hostunits.Container{Engine: "podman", ID: "queue"}
+		queue.PID = r.units.startServer("redis-server", "/srv/keys/queue", queue.Line())
+		r.units.containers = append(r.units.containers, queue)
+		r.units.startServer("redis-server", "/srv/keys", "redis.service")
 		r.run("run")
 		r.write("/srv/shop/page", "newer")
 		files := r.tree("/srv/shop")
@@ -100,7 +106,9 @@ func TestLawAnInterruptedBackupLosesNoSnapshotAndTheNextOneGoesOn(t *testing.T) 
 			t.Error("the check passes after a backup that is not whole")
 		}
 		r.run("start-stopped") // as the timer's unit does
-		r.wantShop(files, "saved")
+		if r.wantShop(files, "saved"); len(r.units.running()) != 3 {
+			t.Errorf("only %v run", r.units.running())
+		}
 		r.says(r.run("run"), " is whole")
 		r.run("check")
 		r.wantNoScratchData()

@@ -46,14 +46,15 @@ func (p *parts) backup(acceptsEmpty bool) *backup {
 	b := &backup{
 		lock: p.lock, dirs: p.dirs, out: p.out, state: p.state, repository: p.repository, jobs: p.jobs,
 		inventory: p.inventory(), scanner: scanner, stopper: p.stopper(p.state.folder), maintenance: p.maintenance(), searcher: p.searcher(),
-		users: p.users(), dumper: &dumper{host: p.host, dirs: p.dirs, out: p.out, log: p.dumpLog},
+		dumper: &dumper{host: p.host, dirs: p.dirs, out: p.out, log: p.dumpLog},
 		uploader: &uploader{
 			host: p.host, dirs: p.dirs, out: p.out, state: p.state, repository: p.repository, scanner: scanner, acceptsEmpty: acceptsEmpty,
 			units: p.units,
 		},
 	}
+	b.servers = serverStopper{host: p.rooted, root: p.dirs.root, units: p.units, stopper: b.stopper, redis: redisClient{p.host}}
 	b.passes = &twoPasses{
-		out: p.out, lock: p.lock, scanner: scanner, stopper: b.stopper, uploader: b.uploader, users: b.users,
+		out: p.out, lock: p.lock, scanner: scanner, stopper: b.stopper, uploader: b.uploader, servers: b.servers,
 		first: p.firstPass, limit: p.settings.stopLimit,
 	}
 	return b
@@ -95,7 +96,7 @@ func (p *parts) searcher() *searcher {
 func (p *parts) checker() *checker {
 	return &checker{
 		host: p.host, dirs: p.dirs, out: p.out, state: p.state, resolver: p.scope.resolver,
-		inventory: p.inventory(), searcher: p.searcher(), users: p.users(), schedule: p.settings.schedule,
+		inventory: p.inventory(), searcher: p.searcher(), schedule: p.settings.schedule,
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 	"golem/reconcilers/backup/sqlitecopy"
 )
 
-// twoPasses saves a draft that has items with stop (ADR 0145). The first pass uploads while the services run. The second
+// twoPasses saves a draft that has items with stop, or with a live server (ADR 0145). The first pass uploads while the services run. The second
 // stops them, and uploads only the files that have changed since.
 type twoPasses struct {
 	out      *output
@@ -22,7 +22,7 @@ type twoPasses struct {
 	scanner  *scanner
 	stopper  *stopper
 	uploader *uploader
-	users    fileUsers
+	servers  serverStopper
 	first    *firstPass
 	limit    time.Duration // the module's stop_limit; 0 for none
 
@@ -32,14 +32,16 @@ type twoPasses struct {
 
 var errStopLimit = errors.New("the stop has reached its limit")
 
-// save writes the snapshot of a draft that has its dumps, and has not been scanned. It returns the finished draft.
-func (t *twoPasses) save(ctx context.Context, dumped *draft) (*draft, error) {
+// save writes the snapshot of a draft that has its dumps, and has not been scanned. first is its scanned clone. save returns the
+// finished draft.
+func (t *twoPasses) save(ctx context.Context, dumped, first *draft) (*draft, error) {
 	t.stopper.warnOfUnknownUnits(ctx, dumped.items.values("stop"))
-	first := dumped.clone()
 	if err := t.runFirstPass(ctx, first); err != nil {
 		return dumped, err
 	}
-	dumped.snapshot.HasLiveDatabase = first.snapshot.HasLiveDatabase
+	for i, c := range first.copies {
+		dumped.copies[i].serverData = c.serverData
+	}
 	d := dumped.clone()
 	d.parent = t.first.id
 	err := t.runSecondPass(ctx, d)
@@ -73,11 +75,6 @@ func lasting(d time.Duration) string {
 }
 
 func (t *twoPasses) runFirstPass(ctx context.Context, d *draft) (err error) {
-	t.scanner.scanItems(ctx, d.copies)
-	if ctx.Err() != nil {
-		return ctx.Err()
-	}
-	d.snapshot.HasLiveDatabase = t.users.warnOfRunningDatabases(ctx, d, t.out)
 	if err := t.first.begin(d.stoppedCopies()); err != nil {
 		return err
 	}
@@ -87,7 +84,7 @@ func (t *twoPasses) runFirstPass(ctx context.Context, d *draft) (err error) {
 
 // runSecondPass prepares the items without stop beforehand, so that their counts and SQLite files do not prolong the stop.
 func (t *twoPasses) runSecondPass(ctx context.Context, d *draft) error {
-	running := slices.DeleteFunc(slices.Clone(d.copies), func(c *itemCopy) bool { return c.has("stop") })
+	running := slices.DeleteFunc(slices.Clone(d.copies), (*itemCopy).needsStop)
 	t.scanner.findAllPaths(ctx, d.copies)
 	t.scanner.countFiles(ctx, running)
 	return t.uploader.inView(func(view *sqlitecopy.View) error {
@@ -101,8 +98,9 @@ func (t *twoPasses) runSecondPass(ctx context.Context, d *draft) error {
 
 // saveWhileStopped stops the units, and writes the snapshot. It returns errStopLimit if that takes too long.
 func (t *twoPasses) saveWhileStopped(ctx context.Context, view *sqlitecopy.View, d *draft) error {
-	names := d.items.values("stop")
+	names, copies := d.items.values("stop"), d.stoppedCopies()
 	running, stopErr := t.stopper.find(ctx, names)
+	live, _ := t.servers.find(ctx, d) // watch reports an error that lasts
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -113,14 +111,15 @@ func (t *twoPasses) saveWhileStopped(ctx context.Context, view *sqlitecopy.View,
 		limited, cancel = context.WithTimeoutCause(ctx, t.limit, errStopLimit)
 	}
 	defer cancel()
-	if stopErr = errors.Join(stopErr, t.stopper.stopFound(ctx, running)); stopErr != nil {
+	running, err := t.servers.stop(ctx, live, running, max(t.limit, defaultStopLimit))
+	if stopErr = errors.Join(stopErr, err); stopErr != nil {
 		d.faults = append(d.faults, "A program did not stop: "+causeOf(stopErr)+".")
 	}
 	quietSince := time.Now()
-	t.scanner.countFiles(limited, d.stoppedCopies())
-	t.first.renewChangedFiles(limited, t.scanner, d.stoppedCopies())
-	t.scanner.copySQLiteFiles(limited, view, d.stoppedCopies())
-	if err := t.uploader.runRestic(limited, d); err != nil {
+	t.scanner.countFiles(limited, copies)
+	t.first.renewChangedFiles(limited, t.scanner, copies)
+	t.scanner.copySQLiteFiles(limited, view, copies)
+	if err := t.servers.watch(ctx, d, live, func() error { return t.uploader.runRestic(limited, d) }); err != nil {
 		if limited.Err() != nil {
 			return context.Cause(limited)
 		}
@@ -137,16 +136,18 @@ func (t *twoPasses) faultsOfRuns(ctx context.Context, lines []string, since time
 	ran, err := t.stopper.units.RanSince(ctx, slices.Compact(slices.Sorted(strings.FieldsSeq(strings.Join(lines, " ")))), since)
 	switch {
 	case len(ran) > 0:
-		return []string{phrases.AndList(ran) + " ran during the backup, although stop names it. Add the unit that starts it to stop."}
+		return []string{phrases.AndList(ran) + " ran during the backup, although golem had stopped it. Add the unit that starts it to stop."}
 	case err != nil:
 		return []string{"golem cannot tell whether the stopped services stayed down: " + causeOf(err) + "."}
 	}
 	return nil
 }
 
-// stoppedCopies returns the copies of the items with stop.
+func (c *itemCopy) needsStop() bool { return c.has("stop") || c.hasLiveServer }
+
+// stoppedCopies returns the copies whose files are read during the stop.
 func (d *draft) stoppedCopies() []*itemCopy {
-	return slices.DeleteFunc(slices.Clone(d.copies), func(c *itemCopy) bool { return !c.has("stop") })
+	return slices.DeleteFunc(slices.Clone(d.copies), func(c *itemCopy) bool { return !c.needsStop() })
 }
 
 // clone copies a draft that has not been scanned, so that each pass counts for itself.
@@ -156,6 +157,7 @@ func (d *draft) clone() *draft {
 	for _, c := range d.copies {
 		own := *c
 		own.Counts, own.Faults, own.uncopied = maps.Clone(c.Counts), slices.Clone(c.Faults), maps.Clone(c.uncopied)
+		own.serverFiles = maps.Clone(c.serverFiles)
 		other.copies = append(other.copies, &own)
 	}
 	return &other

@@ -267,3 +267,29 @@ func TestACertificateThatARestoreKeepsRenewsWithTheRestoredAccount(t *testing.T)
 		t.Errorf("the file is no longer private: %v, %v", info, err)
 	}
 }
+
+func TestARestoreNoneThatStaysInTheScrollEmptiesNoLaterRebuild(t *testing.T) {
+	r := newShop(t)
+	r.run("run")
+	startEmpty := func() {
+		r.loseHost()
+		r.inputs.restore, r.inputs.takeOver = restoreNone, true
+	}
+	startEmpty()
+	r.run("join")
+	r.inputs.restore = "" // it was given with --var
+	r.run("join")
+	r.run("run")
+
+	startEmpty()
+	r.run("join")
+	r.setUpShop()
+	r.write("/srv/shop/page", "new")
+	r.run("run")
+	startEmpty()
+	r.refuses(`write restore = "latest"`, "join")
+	r.rebuild(inputs{restore: "latest", takeOver: true})
+	r.setUpShop()
+	r.apply()
+	r.holds("/srv/shop/page", "new")
+}

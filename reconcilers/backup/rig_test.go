@@ -58,7 +58,7 @@ func newRig(t tester) *rig {
 	t.Cleanup(func() { os.RemoveAll(root) })
 	r.root, err = filepath.EvalSymlinks(root)
 	r.must(err)
-	r.settings = settings{repository: "rest:http://store.example/", keyFile: r.root + "/var/lib/golem/planroom.db.key", ignore: []string{r.root + "/run", r.root + "/var", r.root + "/etc", r.root + "/opt"}}
+	r.settings = settings{repository: "rest:http://store.example/", keyFile: r.root + "/var/lib/golem/planroom.db.key", ignore: []string{r.root + "/run", r.root + "/var", r.root + "/etc", r.root + "/opt", r.root + "/proc"}}
 	r.restic = &fakeRestic{rig: r}
 	r.loseHost()
 	r.run("open")

@@ -1,128 +1,139 @@
 package backup
 
 import (
-	"cmp"
-	"context"
 	"path"
 	"slices"
-	"strconv"
-	"strings"
+	"syscall"
+
+	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/data/files"
 	"golem/reconcilers/data/pending"
 	"golem/reconcilers/host"
-	"golem/reconcilers/kinds/compose"
-	"golem/reconcilers/port"
-	"golem/reconcilers/system/systemd"
+	"golem/reconcilers/host/proc"
 	"golem/reconcilers/undo/changeset"
-	"golem/scrolls"
 )
 
-// The files of a running database are no backup of it: they change during the copy, or lag behind its memory.
+// The files of a running server are no backup of it: they change during the copy, or lag behind its memory. This file finds the
+// servers of an item's files. It compares inodes, since a container has paths of its own.
+
+// A fileID identifies a file on the host, and in each container that mounts it.
+type fileID struct{ device, inode uint64 }
+
+// anyMaildir stands for all of Dovecot's mail, whose files it opens only for a moment.
+var anyMaildir = fileID{}
+
+// maildirMark is a file that Dovecot keeps in each Maildir.
+const maildirMark = "dovecot-uidlist"
+
+func idOf(st *unix.Stat_t) fileID { return fileID{uint64(st.Dev), st.Ino} }
+
+// idsIn returns the ids of those of some names that exist in a directory.
+func idsIn(dir string, names []string) (ids []fileID) {
+	for _, name := range names {
+		var st unix.Stat_t
+		if unix.Stat(dir+"/"+name, &st) == nil {
+			ids = append(ids, idOf(&st))
+		}
+	}
+	return ids
+}
+
+// A serverProgram is a server that golem knows by the name of its process.
+type serverProgram struct {
+	marks  []string       // the names in its directory that show its data
+	lock   string         // an open file in that directory; "" if that is the working directory
+	signal syscall.Signal // makes it save its data and exit, without waiting for its clients
+}
 
 var (
-	// databaseHomes may still be empty, since these servers keep their data in memory.
-	databaseHomes = []string{"/var/lib/redis", "/var/lib/valkey"}
-	// runningMarks exist in such a directory while its server runs, also in a container.
-	runningMarks = []string{"postmaster.pid", "ibtmp1"}
+	mariadbProgram = &serverProgram{marks: []string{"ibdata1"}, signal: syscall.SIGTERM}
+	// redisProgram has the mark ".", because its directory is empty until its first save.
+	redisProgram = &serverProgram{marks: []string{".", "dump.rdb", "appendonly.aof", "appendonlydir"}, signal: syscall.SIGTERM}
+	// dovecotProgram renames a mail at each change of its flags, and restic misses a file that is renamed under it.
+	dovecotProgram = &serverProgram{}
+
+	postgresProgram = &serverProgram{marks: []string{"PG_VERSION"}, signal: syscall.SIGINT}
+	serverPrograms  = map[string]*serverProgram{
+		"postgres": postgresProgram, "postmaster": postgresProgram, "mariadbd": mariadbProgram, "mysqld": mariadbProgram,
+		"redis-server": redisProgram, "valkey-server": redisProgram, "keydb-server": redisProgram, "dovecot": dovecotProgram,
+		"mongod": {marks: []string{"WiredTiger"}, lock: "WiredTiger.lock", signal: syscall.SIGTERM},
+	}
 )
 
-// noteDatabaseDir records the directory of a database server, if an entry shows one.
-func (c *itemCopy) noteDatabaseDir(e files.Entry) {
-	dir := e.Path
-	if slices.Contains(pending.DatabaseFiles, e.Name) {
-		dir = path.Dir(e.Path)
-	} else if !slices.Contains(databaseHomes, e.Path) {
+// A runningServer is the main process of a serverProgram.
+type runningServer struct {
+	*serverProgram
+	process proc.Process
+	name    string
+	files   []fileID
+}
+
+func runningServers(root string) (all []runningServer, _ error) {
+	processes, err := proc.All(root)
+	for _, p := range processes {
+		name := p.Name()
+		if program := serverPrograms[name]; program != nil && proc.Under(root, p.Parent()).Name() != name {
+			all = append(all, runningServer{program, p, name, program.filesOf(p)})
+		}
+	}
+	return all, host.Wrap(err, "list", "/proc")
+}
+
+func (s *serverProgram) filesOf(p proc.Process) (ids []fileID) {
+	switch {
+	case s == dovecotProgram && !p.IsInContainer():
+		return []fileID{anyMaildir}
+	case s.lock == "":
+		return idsIn(p.Path("cwd"), s.marks)
+	}
+	for _, d := range p.Descriptors(0) {
+		if path.Base(d.Target) == s.lock {
+			ids = append(ids, idsIn(p.Path("root")+path.Dir(d.Target), s.marks)...)
+		}
+	}
+	return ids
+}
+
+// databaseHomes may still be empty, since these servers keep their data in memory.
+var databaseHomes = []string{"/var/lib/redis", "/var/lib/valkey"}
+
+// serverData is an item's knowledge of its servers, which the second pass takes from the first.
+type serverData struct {
+	serverFiles   map[fileID]string // the files that show a server's data, each with the server's directory
+	knownDirs     []string          // those directories whose server golem has seen running
+	hasLiveServer bool
+}
+
+// noteServerFile records an entry that shows the directory of a server. inUse has the files of the running servers.
+func (c *itemCopy) noteServerFile(e files.Entry, inUse map[fileID]bool) {
+	dir, id := path.Dir(e.Path), idOf(&e.Stat)
+	switch {
+	case e.Name == maildirMark && c.project() == "":
+		id = anyMaildir
+	case slices.Contains(pending.DatabaseFiles, e.Name):
+	case e.IsDir() && (inUse[id] || slices.Contains(databaseHomes, e.Path)):
+		dir = e.Path
+	default:
 		return
 	}
-	if !changeset.Within(dir, c.databaseDirs...) { // PostgreSQL has PG_VERSION in subdirectories, too
-		c.databaseDirs = append(slices.DeleteFunc(c.databaseDirs, func(other string) bool { return host.Beneath(other, dir) }), dir)
+	if c.serverFiles == nil {
+		c.serverFiles = map[fileID]string{}
 	}
-	c.HasDatabaseFiles = true
+	c.serverFiles[id], c.HasDatabaseFiles = dir, c.HasDatabaseFiles || id != anyMaildir
 }
 
-// warnOfRunningDatabases names the databases of a scanned draft that run while their files are copied, and reports whether
-// there are any.
-func (u fileUsers) warnOfRunningDatabases(ctx context.Context, d *draft, out *output) (hasAny bool) {
-	var stopped []string
-	for name := range strings.FieldsSeq(strings.Join(d.items.values("stop"), " ")) {
-		stopped = append(stopped, systemd.FullName(name))
-	}
-	for _, c := range d.copies {
-		for _, dir := range c.databaseDirs {
-			if advice := u.adviceFor(ctx, c.item, dir, stopped); advice != "" && !c.has("stop") {
-				out.warnf("a database runs while its files in %s are copied, so the copy may be old or broken. %s", host.Quoted(dir), advice)
-				hasAny = true
-			}
+// dirOf returns the directory in which a scanned item has files of a server, or "".
+func (c *itemCopy) dirOf(s runningServer) string {
+	for _, id := range s.files {
+		if dir, has := c.serverFiles[id]; has {
+			return dir
 		}
 	}
-	return hasAny
+	return ""
 }
 
-// lacksStopChoice reports whether a scroll declares a project without stop_for_backup.
-func (d *declared) lacksStopChoice(project string) bool {
-	g := d.glyphOf(scrolls.MakeKey(compose.Sort, project))
-	return g != nil && !compose.HasChosenStop(g.Attrs)
-}
-
-// projectDatabases returns the lines of pending.ProjectDatabasesFile for a scanned draft.
-func (d *draft) projectDatabases() (lines []string) {
-	for _, c := range d.copies {
-		if project := c.project(); project != "" && len(c.databaseDirs) > 0 {
-			lines = append(lines, project+"\t"+strconv.FormatBool(!d.declared.lacksStopChoice(project)))
-		}
-	}
-	return lines
-}
-
-// checkStopsAreChosen fails for each project with a database in the last backup, until its scroll sets stop_for_backup.
-// The run that takes that argument away has a warning in its plan, and must not count as harmful.
-func (c *checker) checkStopsAreChosen(ctx context.Context, all items, isInRun bool) error {
-	rows := c.state.rows(pending.ProjectDatabasesFile, "\t", 2)
-	if len(rows) == 0 {
-		return nil
-	}
-	d, err := readDeclared(ctx, c.host, c.inventory.journal, all)
-	var projects []string
-	for _, row := range rows {
-		project, hadChosen := row[0], row[1] == "true"
-		if d.lacksStopChoice(project) && (!isInRun || !hadChosen) {
-			projects = append(projects, project)
-		}
-	}
-	if err != nil || len(projects) == 0 {
-		return err
-	}
-	return failf("The backup copies a database of %s while it runs, so the copy may be unusable. "+
-		"Write stop_for_backup = true for a short stop during each backup, or false to accept that risk, and apply.", port.NounNames("project", projects))
-}
-
-// adviceFor returns the argument that would stop the server of a database's directory, or "" if none runs during the backup.
-// If systemd or docker does not answer, the server counts as running.
-func (u fileUsers) adviceFor(ctx context.Context, it *item, dir string, stopped []string) string {
-	if project := it.command("unit"); strings.HasPrefix(project, "compose:") {
-		if running, err := u.units.RunningOf(ctx, project); err == nil && len(running) == 0 {
-			return ""
-		}
-		return "Write stop_for_backup = true in the project " + strings.TrimPrefix(project, "compose:") + "."
-	}
-	services, writers, err := u.find(ctx, []string{dir}, nil)
-	isMarked := slices.ContainsFunc(runningMarks, func(name string) bool { return exists(dir + "/" + name) })
-	runs := err != nil || isMarked || len(services)+len(writers) > 0
-	switch {
-	case !runs, slices.ContainsFunc(services, func(unit string) bool { return slices.Contains(stopped, unit) }):
-		return ""
-	case it.name == pending.PathsItem:
-		return "Give that directory a dataset with " + stopArgument(services) + "."
-	}
-	return "Write " + stopArgument(services) + " in the dataset " + it.name + "."
-}
-
-// stopArgument returns a dataset's argument for some services, or for one that the user must name.
-func stopArgument(services []string) string {
-	var names []string
-	for _, unit := range services {
-		names = append(names, strconv.Quote(strings.TrimSuffix(unit, ".service")))
-	}
-	return "stop = [" + cmp.Or(strings.Join(names, ", "), `"UNIT"`) + "]"
+// isNearTop reports whether a directory is at most two levels below one of some mounts. A deeper one is somebody's upload.
+func isNearTop(dir string, mounts []string) bool {
+	return changeset.Within(dir, mounts...) && !changeset.Within(path.Dir(path.Dir(path.Dir(dir))), mounts...)
 }

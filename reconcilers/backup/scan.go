@@ -37,6 +37,7 @@ type scanner struct {
 	restic   resticClient
 	linkRule func(context.Context) links.Rule
 
+	inUse   map[fileID]bool // the files of the running servers
 	exclude []string        // patterns for restic
 	omitted []string        // paths that restic must not read: dead mounts, and the journals of SQLite files
 	unsaved restic.Patterns // exclude without its negated patterns, if restic ignores them; otherwise nil
@@ -148,7 +149,7 @@ func (s *scanner) findPaths(ctx context.Context, c *itemCopy) {
 func (s *scanner) scanItem(ctx context.Context, c *itemCopy, excluded restic.Patterns) {
 	ids := map[files.ID]bool{}
 	for i, saved := range c.paths {
-		one := scan{mounts: s.scope.mounts, copy: c, top: saved, excluded: excluded, unsaved: s.unsaved, ids: ids}
+		one := scan{mounts: s.scope.mounts, copy: c, top: saved, excluded: excluded, unsaved: s.unsaved, ids: ids, inUse: s.inUse}
 		err := files.Walker{Skips: one.skips, Unreadable: one.fail, Visit: func(e files.Entry) error {
 			if e.Path == saved.Real {
 				c.paths[i] = s.describePath(c, saved.Path, e)
@@ -200,6 +201,7 @@ type scan struct {
 	excluded  restic.Patterns
 	unsaved   restic.Patterns
 	ids       map[files.ID]bool
+	inUse     map[fileID]bool
 	count     series.Count
 	allocated int64 // the bytes that the files take on the disk
 	firstErr  error
@@ -227,7 +229,7 @@ func (s *scan) visit(e files.Entry) {
 	hasACL, err := e.AddIDs(s.ids)
 	s.fail(err)
 	s.copy.HasACLs = s.copy.HasACLs || hasACL
-	s.copy.noteDatabaseDir(e)
+	s.copy.noteServerFile(e, s.inUse)
 	if e.IsLink() && s.copy.oddLink == "" {
 		if target, _ := os.Readlink(host.ProcPath(e.Dir, e.Name)); !utf8.ValidString(target) { // restic reports a link that it cannot read
 			s.copy.oddLink = e.Path

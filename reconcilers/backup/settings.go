@@ -11,6 +11,9 @@ import (
 	"golem/state"
 )
 
+// defaultStopLimit holds for the copies of the module that lack the input stop_limit.
+const defaultStopLimit = 10 * time.Minute
+
 // settings are the inputs of the module restic.
 type settings struct {
 	repository string // its address
@@ -20,7 +23,7 @@ type settings struct {
 	ignore     []string
 	exclude    []string
 	keep       []string      // restic's --keep options
-	stopLimit  time.Duration // 0 for none, as in the copies of golem 1.3
+	stopLimit  time.Duration // 0 for none
 }
 
 // journal returns the path of golem's journal.
@@ -51,7 +54,7 @@ func readSettings(h *host.Host, d *dirs) (settings, *restic.Client, error) {
 	}
 	one := func(name string) string { return strings.Join(values[name], "") }
 	client.Directory = one("directory")
-	stopLimit, err := time.ParseDuration(cmp.Or(one("stop_limit"), "0"))
+	stopLimit, err := stopLimitIn(values)
 	if err != nil {
 		return settings{}, nil, failf("stop_limit in %s is no duration. Run golem apply.", dir.pathOf("settings"))
 	}
@@ -59,4 +62,13 @@ func readSettings(h *host.Host, d *dirs) (settings, *restic.Client, error) {
 		stopLimit: stopLimit, repository: client.Repository, keyFile: one("key_file"), schedule: one("schedule"), directory: client.Directory,
 		ignore: values["ignore"], exclude: values["exclude"], keep: values["keep"],
 	}, client, nil
+}
+
+// stopLimitIn returns 0 for stop_limit = null, which the module writes without a value.
+func stopLimitIn(values map[string][]string) (time.Duration, error) {
+	words, isSet := values["stop_limit"]
+	if !isSet {
+		return defaultStopLimit, nil
+	}
+	return time.ParseDuration(cmp.Or(strings.Join(words, ""), "0"))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"syscall"
 	"time"
 
 	"golem/reconcilers/backup/hostunits"
@@ -22,6 +23,10 @@ type unitManager interface {
 	ImagesOf(ctx context.Context, project string) (projectImages, error)
 	AnonymousVolumesOf(ctx context.Context, project string) ([]compose.AnonymousVolume, error)
 	MainPID(ctx context.Context, unit string) (string, error)
+	Describe(ctx context.Context, unit string) (hostunits.Service, error)
+	Containers(ctx context.Context, engine string) ([]hostunits.Container, error)
+	StopsWith(ctx context.Context, c hostunits.Container) ([]string, error)
+	StopServer(ctx context.Context, c hostunits.Container, pid int, signal syscall.Signal, patience time.Duration) (killed []string, err error)
 	ForgetFailure(ctx context.Context, unit string) error
 }
 
@@ -45,6 +50,11 @@ func (s *stopper) find(ctx context.Context, lines []string) ([]string, error) {
 
 // stopFound stops the result of find, and names each unit or container that had to be killed.
 func (s *stopper) stopFound(ctx context.Context, running []string) error {
+	return s.stopWith(ctx, running, s.units.Stop)
+}
+
+// stopWith is stopFound with another way to stop.
+func (s *stopper) stopWith(ctx context.Context, running []string, stop func(context.Context, []string) (killed []string, _ error)) error {
 	if len(running) == 0 {
 		return nil
 	}
@@ -52,7 +62,7 @@ func (s *stopper) stopFound(ctx context.Context, running []string) error {
 		return err
 	}
 	s.out.beginf("Stopping %s", stopped.List(running))
-	killed, err := s.units.Stop(ctx, running)
+	killed, err := stop(ctx, running)
 	for _, name := range killed {
 		s.out.sayf("%s", hostunits.DescribeKill(name, running))
 	}

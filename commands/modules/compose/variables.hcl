@@ -62,7 +62,7 @@ variable "log_size" {
 }
 
 variable "stop_for_backup" {
-  description = "Whether the project stops while the module restic copies files. A copy of a running database's files may not work."
+  description = "Whether all containers stop while the module restic copies files, or none. By default, only database servers stop."
   type        = bool
   default     = null
 }

@@ -105,7 +105,7 @@ variable "schedule" {
 }
 
 variable "stop_limit" {
-  description = "How long a backup may keep the services of stop and stop_for_backup stopped; null for no limit."
+  description = "How long a backup may keep services stopped; null for no limit."
   type        = string
   default     = "10m"
 

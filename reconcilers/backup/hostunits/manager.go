@@ -190,7 +190,8 @@ func (u Manager) Start(ctx context.Context, names []string, options ...string) (
 	if slices.Contains(units, dockerUnit) {
 		err, units = u.startUnits(ctx, units, options), nil
 	}
-	if len(containers) > 0 {
+	containers, aloneErr := u.startAlone(ctx, containers)
+	if err = errors.Join(err, aloneErr); len(containers) > 0 {
 		err = errors.Join(err, compose.StartContainers(ctx, u.projects(), containers, patience))
 	}
 	return errors.Join(err, u.startUnits(ctx, units, options))
@@ -226,7 +227,7 @@ func (u Manager) RanSince(ctx context.Context, names []string, since time.Time) 
 		var found []string
 		var findErr error
 		switch project, isProject := strings.CutPrefix(name, checkpoint.ProjectPrefix); {
-		case strings.HasPrefix(name, stopped.ContainerPrefix): // its project is among the names
+		case strings.HasPrefix(name, stopped.ContainerPrefix): // its project is among the names, or the backup watches its server
 		case isProject && slices.Contains(names, dockerUnit): // no container can run, and docker cannot answer
 		case isProject:
 			found, findErr = compose.StartedSince(ctx, u.projects(), project, since)

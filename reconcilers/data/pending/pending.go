@@ -27,10 +27,6 @@ const (
 	FilledDir = stopped.BackupStateDir + "/filled" // has the finished jobs, until the next backup
 )
 
-// ProjectDatabasesFile lists the compose projects of which the last backup has a database's files. Each line has a name, a tab,
-// and whether the project had stop_for_backup then.
-const ProjectDatabasesFile = "project-databases"
-
 // DatabaseFiles are the names by which PostgreSQL, MariaDB, MongoDB and Redis mark their directories.
 var DatabaseFiles = []string{"PG_VERSION", "ibdata1", "WiredTiger", "dump.rdb", "appendonly.aof", "appendonlydir"}
 
@@ -68,11 +64,6 @@ func Look(w *port.World, item string) (text string, ok bool) {
 
 // IsSetUp reports whether the host has the module restic, or gets it in this run.
 func IsSetUp(w *port.World) bool { return w.InForce(ProgramKey) != nil || exists(w, Program) }
-
-// HasSavedDatabase reports whether the last backup has found a database's files in a compose project.
-func HasSavedDatabase(h *host.Host, project string) bool {
-	return strings.Contains("\n"+port.ReadOrEmpty(h, stopped.BackupStateDir+"/"+ProjectDatabasesFile), "\n"+project+"\t")
-}
 
 // exists reports whether a path exists. Only root can look into StateDir, and only root restores.
 func exists(w *port.World, path string) bool {

@@ -81,9 +81,6 @@ func (Reconciler) Adopt(ctx context.Context, w *port.World, _, name string) (scr
 		return nil, port.Refuse("it was started from %s, which is no text file now; write the block yourself", host.Quoted(file))
 	}
 	a := scrolls.Attrs{"name": name, "dir": running.Dir, "content": string(n.Data)}
-	if len(c.servicesWithDatabases(running, realPath(w, running.Dir))) > 0 {
-		a[stopArgument] = true
-	}
 	if err := c.addSelection(ctx, a, running); err != nil {
 		return nil, port.Refuse("%v", err)
 	}

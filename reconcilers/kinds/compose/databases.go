@@ -13,30 +13,28 @@ import (
 
 const stopArgument = "stop_for_backup"
 
-// HasChosenStop reports whether a project's arguments say true or false for stop_for_backup.
-func HasChosenStop(a scrolls.Attrs) bool {
-	_, isSet := a[stopArgument].(bool)
-	return isSet
-}
+// ForbidsStop reports whether a project's arguments say that no backup may stop its databases.
+func ForbidsStop(a scrolls.Attrs) bool { return a[stopArgument] == false }
 
 // databaseImage matches the usual images of the servers in pending.DatabaseFiles, each of which has a VOLUME for its data.
 var databaseImage = pattern.Of(`(^|/)(postgres|postgresql|postgis|pgvector|timescaledb|mariadb|mysql|mongo|mongodb)([:@]|$)`)
 
-// warnOfBackup warns of a database whose files a backup would copy while it runs, until the scroll has chosen.
-func (t *turn) warnOfBackup() {
-	if HasChosenStop(t.glyph.Attrs) || !pending.IsSetUp(t.w) {
-		return
+// describeBackupStop tells the plan of a change that each backup will stop some services unasked.
+func (t *turn) describeBackupStop() string {
+	if t.glyph == nil || t.glyph.Attrs[stopArgument] != nil || len(t.services()) == 0 || !pending.IsSetUp(t.w) {
+		return ""
 	}
-	subject := "The project has"
-	if services := t.plannedDatabases(); len(services) == 1 {
-		subject = "The service " + services[0] + " has"
-	} else if len(services) == 0 && !pending.HasSavedDatabase(t.w.Host, t.name) {
-		return
+	mayBeRedis := func(name string) bool {
+		isSaved := func(m mount) bool { return t.isInBackup(m, t.dir) }
+		return t.model != nil && redisImage().MatchString(t.To.Services[name].Image) && slices.ContainsFunc(t.model.mountsOf(name), isSaved)
 	}
-	t.Warnings = append(t.Warnings, port.Warning{Key: t.glyph.Key, Argument: stopArgument, Standing: true, Message: subject +
-		" a database, whose files the backup copies while it runs. Such a copy may be unusable. " +
-		"Write stop_for_backup = true for a short stop during each backup, or false to accept that risk."})
+	if len(t.plannedDatabases()) == 0 && !slices.ContainsFunc(t.To.names(), mayBeRedis) {
+		return ""
+	}
+	return "each backup stops its databases for a moment"
 }
+
+var redisImage = pattern.Of(`(^|/)(redis|valkey|keydb)([:@]|$)`)
 
 // plannedDatabases lists the services that keep a database in the project's backup after the change.
 func (t *turn) plannedDatabases() []string {

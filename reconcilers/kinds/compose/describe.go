@@ -145,7 +145,7 @@ func (t *turn) reason() string {
 	if t.Restores {
 		parts = append(parts, t.pendingRestore())
 	}
-	return port.JoinReasons(append(parts, t.envChange(), t.serviceCount())...)
+	return port.JoinReasons(append(parts, t.envChange(), t.serviceCount(), t.describeBackupStop())...)
 }
 
 func (t *turn) serviceCount() string {

@@ -75,9 +75,9 @@ var Kind = port.Kind{
 					"With `\"\"` as the new name, it leaves them behind. You can delete the line once every host has the new name.",
 			},
 			{
-				Name: stopArgument, Type: cty.Bool, Default: "no stop",
-				Doc: "Whether the containers stop while the module `restic` copies their data. A copy of a running database may be unusable. " +
-					"So if the backup has a database of the project, the plan warns and `golem status` fails until you write `true` or `false`.",
+				Name: stopArgument, Type: cty.Bool, Default: "only databases",
+				Doc: "Whether all containers stop while the module `restic` copies their data, or none. By default, a backup stops each " +
+					"database server whose files it saves, and the services that depend on it.",
 			},
 		},
 		Identity:  func(a scrolls.Attrs) []string { return []string{argumentsOf(a).name} },
@@ -184,7 +184,7 @@ func checkEnv(env map[string]any) (problems port.Problems) {
 func canonical(a scrolls.Attrs) scrolls.Attrs {
 	c, args := port.Without(a, "restart_on", checkpoint.Argument, movedArgument), argumentsOf(a)
 	c["dir"], c[stopArgument] = args.dir, args.stopForBackup
-	if HasChosenStop(a) && !args.stopForBackup { // the journal must record that choice, for `golem status`
+	if ForbidsStop(a) { // the journal must record that choice, for the backup
 		c[stopArgument] = "never"
 	}
 	if args.hasSource {

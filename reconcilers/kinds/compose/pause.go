@@ -37,6 +37,33 @@ func RunningContainers(ctx context.Context, w *port.World, name string) (ids []s
 	return ids, err
 }
 
+// ServiceOf returns the project and the service in a container's labels, or "" if the container is none of a service.
+func ServiceOf(labels map[string]string) (project, service string) {
+	if labels[labelOneOff] != "False" {
+		return "", ""
+	}
+	return labels[labelProject], labels[labelService]
+}
+
+// RunningDependents returns the ids of a project's running containers that need a service, directly or not.
+func RunningDependents(ctx context.Context, w *port.World, name, needed string) (ids []string, _ error) {
+	c := client{w, name}
+	now, err := c.observe(ctx)
+	if err != nil {
+		return nil, err
+	}
+	needs := c.dependencies(ctx, now.invocation)
+	for _, service := range now.names() {
+		_, isDependent := needs[service][needed]
+		for _, k := range now.Services[service].Containers {
+			if isDependent && k.Status == statusUp {
+				ids = append(ids, k.ID[:shortID])
+			}
+		}
+	}
+	return ids, nil
+}
+
 // StopContainers stops containers of any projects, each before the services that it needs. It returns the names of the ones
 // that docker had to kill.
 func StopContainers(ctx context.Context, w *port.World, ids []string) (killed []string, _ error) {

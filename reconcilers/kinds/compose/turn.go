@@ -123,7 +123,6 @@ func (t *turn) planDeclared() error {
 	}
 	if isUnchanged, err := t.isUnchanged(); err != nil || isUnchanged {
 		t.To = t.left.withContainers(t.From)
-		t.warnOfBackup()
 		return err
 	}
 	m, err := t.defineServices()
@@ -142,7 +141,6 @@ func (t *turn) planDeclared() error {
 	if err := cmp.Or(t.planMovedServices(m), t.planCheckpoint(), t.checkVersion1(m), t.checkMajorVersions(m)); err != nil {
 		return err
 	}
-	t.warnOfBackup()
 	t.warnOfLateFiles()
 	t.warnOfVolumes()
 	if warning := t.filePlanner.lostAccessWarning(); warning != "" && t.args.hasSource && !t.w.RollsBack {
@@ -322,7 +320,6 @@ func (t *turn) leaveToRun(cause error) error {
 			}
 		}
 	}
-	t.warnOfBackup()
 	return err
 }
 

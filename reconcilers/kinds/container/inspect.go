@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/stopped"
 )
 
 // A container is the output of "podman inspect" or "docker inspect" for one container.
@@ -179,6 +180,7 @@ func (e engine) inspect(ctx context.Context, i *inventory, which []string) error
 		return nil
 	}
 	var found []*container
+	inBackup := stopped.Read(e.w.Host)
 	err := e.existing(ctx, "containers", &found, append([]string{"inspect", "--type", "container"}, which...)...)
 	if lacksStorage(err) {
 		found, err = e.inspectEach(ctx, which)
@@ -186,7 +188,11 @@ func (e engine) inspect(ctx context.Context, i *inventory, which []string) error
 	if err != nil && !e.isEmpty(err) {
 		return err
 	}
+	inBackup = append(inBackup, stopped.Read(e.w.Host)...) // a stop may have begun or ended during the query
 	for _, c := range found {
+		if inBackup.HasContainer(c.ID) { // the backup will start it again
+			c.State.Running, c.State.Status, c.State.ExitCode, c.State.Health.Status = true, "running", 0, ""
+		}
 		if mark := c.Config.Labels[LabelMake]; mark != "" && c.Config.Labels[labelImage] != strings.TrimPrefix(c.Image, "sha256:") {
 			labels, err := e.imageLabels(ctx, c.Image)
 			if err != nil {

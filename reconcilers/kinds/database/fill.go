@@ -8,11 +8,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"golem/reconcilers/data/pending"
 	"golem/reconcilers/kit/single"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/stopped"
+	"golem/scrolls"
 )
 
 // On a rebuilt host, the step of a database also restores its data from the snapshot.
@@ -38,6 +40,21 @@ func pendingItem(ctx context.Context, w *port.World, at address) string {
 		_, waits := pending.Look(w, item)
 		return waits && !pending.HasOwnStep(w, item)
 	})
+}
+
+// holdRenamed keeps a renamed database from starting empty in a rebuild.
+func holdRenamed(_ context.Context, w *port.World, glyphs []*scrolls.Glyph) []port.Mistake {
+	var owners []pending.Owner
+	for _, g := range glyphs {
+		if g.Kind == databaseKind {
+			at := databaseAt(g.Attrs)
+			owners = append(owners, pending.Owner{
+				Glyph: g, Items: []string{ItemName(at.Engine, at.Port, at.Name), ItemName(at.Engine, 0, at.Name)},
+				MayHaveBeen: func(item string) bool { return strings.HasPrefix(item, ItemName(at.Engine, at.Port, "")) },
+			})
+		}
+	}
+	return pending.HoldRenamed(w, owners)
 }
 
 // planFill adds a pending restore to a database's planned change.

@@ -117,7 +117,7 @@ var UserKind = port.Kind{
 			},
 			{
 				Name: "require_tls", Type: cty.Bool, Default: "`false`",
-				Doc: "MariaDB only: whether the user must connect with TLS. This has no effect while the server offers no TLS.",
+				Doc: "MariaDB only: whether the user must connect with TLS. golem refuses it if the server offers no TLS.",
 			},
 		},
 		Identity:  func(a scrolls.Attrs) []string { return userAt(a).identity() },

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/port"
+	"golem/scrolls"
 )
 
 // This file implements the argument require_tls. PostgreSQL has that rule in pg_hba.conf.
@@ -94,6 +95,21 @@ func followRestart(w *port.World, v userView, t userTarget, planned *userTarget)
 		t.Reason = describeNewUser(userArgumentsOf(v.Glyph.Attrs), t.To)
 	}
 	return t, nil
+}
+
+// harmsOfMissingTLS refuses require_tls on a server that will offer no TLS after the run. It spares the accounts of the module
+// mariadb, whose released copies write that argument for "wherever the server can".
+func harmsOfMissingTLS(g *scrolls.Glyph, to User) []port.Harm {
+	isOfModule := g.Label == "client" && g.Each != "" && userArgumentsOf(g.Attrs).grants[to.At.Name] != ""
+	if to.tls.version == 0 || to.TLS || isOfModule {
+		return nil
+	}
+	return []port.Harm{{
+		Argument: "require_tls",
+		What:     "this MariaDB offers no TLS until it has ssl_cert and ssl_key, so the user would connect in clear text",
+		Left:     "it has require_tls, but connects in clear text, since MariaDB has no ssl_cert and ssl_key",
+		Cures:    []string{"require_tls = false"},
+	}}
 }
 
 // describeTLS describes a change of that requirement for the plan.

@@ -17,6 +17,7 @@ func AsideType() *port.ResourceType {
 func DatabaseType() *port.ResourceType {
 	r, t := DatabaseReconciler, DatabaseReconciler.Type()
 	t.Reconciler = r
+	t.Review = holdRenamed
 	t.Undoing.ReadHalted = r.ReadHalted
 	t.Undoing.Halt = r.Halt
 	t.Undoing.Stays = r.Stays

@@ -105,7 +105,9 @@ func holdsOf(ctx context.Context, s *server, u *userEntry, now User) ([]hold, er
 // A run never drops a user that the approved plan only disables. For a declared user, Settle calls followRestart.
 func (users) Settle(ctx context.Context, w *port.World, v userView, target userTarget, planned *userTarget) (userTarget, error) {
 	if len(v.Set) > 0 {
-		return followRestart(w, v, target, planned)
+		target, err := followRestart(w, v, target, planned)
+		target.Harms = append(target.Harms, harmsOfMissingTLS(v.Glyph, target.To)...)
+		return target, err
 	}
 	drops := !target.Forget && !target.To.Exists
 	if !drops || !v.Now.Exists {

@@ -41,6 +41,9 @@ func (datasets) Want(_ context.Context, w *port.World, v single.View[State]) (si
 		}
 	} else {
 		t.Reason = "names data for backups"
+		if args := argumentsOf(v.Glyph.Attrs); len(args.paths) > 0 && len(args.dump) == 0 && v.Glyph.Attrs["stop"] == nil && pending.IsSetUp(w) {
+			t.Reason += ", which stop any database server on it for a moment"
+		}
 	}
 	return t, nil
 }

@@ -42,8 +42,9 @@ var Kind = port.Kind{
 				Doc: "restic's patterns for files that are not saved, and that a restore leaves in place. A relative one matches at any depth of `paths`.",
 			},
 			{
-				Name: "stop", Type: list, Exposed: pending.ItemsDir,
-				Doc: "Units that stop while a backup reads the files, and while a restore moves them.",
+				Name: "stop", Type: list, Exposed: pending.ItemsDir, Default: "a server on the files",
+				Doc: "Units that stop while a backup reads the files, and while a restore moves them. A backup also stops a database " +
+					"server or a Dovecot that runs on the files, unless the dataset has `dump`. With `[]`, a backup stops nothing.",
 			},
 			{
 				Name: "stop_for_restore", Type: list, Exposed: pending.ItemsDir,
@@ -88,6 +89,9 @@ func argumentsOf(a scrolls.Attrs) arguments {
 		dump: port.Strings(a, "dump"), load: port.Strings(a, "load"), ignore: pathsIn(a, "ignore"), code: pathsIn(a, "code"),
 	}
 }
+
+// ForbidsStop reports whether a dataset's arguments say that no backup may stop a server on its files.
+func ForbidsStop(a scrolls.Attrs) bool { return a["stop"] != nil && len(argumentsOf(a).stop) == 0 }
 
 func pathsIn(a scrolls.Attrs, name string) (paths []string) {
 	for _, p := range port.Strings(a, name) {

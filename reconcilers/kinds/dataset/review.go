@@ -27,7 +27,7 @@ func (reconciler) Review(_ context.Context, w *port.World, glyphs []*scrolls.Gly
 	if len(withData) == 0 && program == nil {
 		return nil
 	}
-	mistakes := slices.Concat(refuseShellProgram(w, program, withData), refuseTakenNames(w, withData))
+	mistakes := slices.Concat(refuseShellProgram(w, program, withData), refuseTakenNames(w, withData), pending.HoldRenamed(w, ownersIn(w, withData)))
 	if program == nil { // otherwise, the module puts its own leaves first
 		mistakes = append(mistakes, holdForRestore(w, withData)...)
 	}
@@ -39,6 +39,27 @@ func hasData(g *scrolls.Glyph) bool {
 		return strings.HasPrefix(string(g.Key), "file:"+pending.ItemsDir+"/")
 	}
 	return g.Kind == "dataset" || g.Kind == "compose" || g.Kind == "database"
+}
+
+// applicationPrefixes begin the names of the items whose paths change with their application's name.
+var applicationPrefixes = []string{"compose-", "app-", "python-app-"}
+
+// ownersIn describes the datasets and projects among some glyphs. The kind database looks after its own names.
+func ownersIn(w *port.World, withData []*scrolls.Glyph) (owners []pending.Owner) {
+	for _, g := range withData {
+		name := argumentsOf(g.Attrs).name
+		if g.Kind == "compose" {
+			name = "compose-" + name
+		} else if g.Kind != "dataset" {
+			continue
+		}
+		owners = append(owners, pending.Owner{Glyph: g, Items: []string{name}, MayHaveBeen: func(item string) bool {
+			isOfBoth := func(prefix string) bool { return strings.HasPrefix(name, prefix) && strings.HasPrefix(item, prefix) }
+			wasSaved := func(p string) bool { return slices.Contains(pending.PathsOf(w, item), p) }
+			return slices.ContainsFunc(applicationPrefixes, isOfBoth) || slices.ContainsFunc(argumentsOf(g.Attrs).paths, wasSaved)
+		}})
+	}
+	return owners
 }
 
 // refuseShellProgram refuses a dataset or a project beside the program of golem 1.2, which would not save all of their data.

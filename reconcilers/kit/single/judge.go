@@ -47,7 +47,7 @@ func (r Reconciler[S]) judge(t *port.Turn, v View[S], target Target[S]) {
 	if target.Unsure {
 		t.Deferred = &port.Deferral{Subject: "outcome"}
 	}
-	t.Warnings, t.Marked = target.Warnings, target.Marked && v.First()
+	t.Warnings, t.Harms, t.Marked = target.Warnings, target.Harms, target.Marked && v.First()
 	if target.Volatile {
 		t.Seen = nil
 	}

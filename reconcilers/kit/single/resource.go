@@ -115,6 +115,8 @@ type Target[S any] struct {
 	KeptData      []port.Remain
 	// Warnings are shown in the plan.
 	Warnings []port.Warning
+	// Harms are the reasons to refuse the glyph.
+	Harms []port.Harm
 	// Marked means that a marker on the host shows that golem created the resource; see port.Turn.
 	Marked bool
 	// Destroys means that the resource is recreated, and loses data.

@@ -27,7 +27,8 @@ const (
 // File lists the stopped units and containers, one on each line. A backup has it in BackupStateDir, and a restore in its job.
 const File = "stopped"
 
-// ContainerPrefix and the start of a container's id make a line of File.
+// ContainerPrefix and the start of a container's id make a line of File. A container outside a compose project has its engine
+// before the id, as in "container:podman:1a2b".
 const ContainerPrefix = "container:"
 
 // A List has names of units, and lines with ContainerPrefix.
@@ -79,7 +80,9 @@ func (l List) Split() (units, containers []string) {
 
 // HasContainer reports whether the list has the container with a full id.
 func (l List) HasContainer(id string) bool {
-	return slices.ContainsFunc(l, func(line string) bool { return strings.HasPrefix(ContainerPrefix+id, line) })
+	return slices.ContainsFunc(l, func(line string) bool {
+		return strings.HasPrefix(line, ContainerPrefix) && strings.HasPrefix(id, line[strings.LastIndex(line, ":")+1:])
+	})
 }
 
 // String describes the list, like "mail.socket, mail.service and 2 containers".
