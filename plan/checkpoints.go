@@ -118,6 +118,9 @@ func (pl *planner) extraCheckpoints() ([]*checkpoint.Checkpoint, error) {
 
 // listCopy adds the checkpoint of a glyph's data to the plan. It then fails if the disks lack room for that.
 func (pl *planner) listCopy(key scrolls.Key, leaf string, set port.DataSet) error {
+	if set.FoundNothing {
+		return nil
+	}
 	ctx, w := pl.Context, pl.World
 	change := port.CheckpointChange{Key: key, Leaf: leaf, Action: port.CheckpointTake, Data: []port.SizedData{}, Stays: []string{}, Stops: []string{}}
 	store := backup.Checkpoints(w)

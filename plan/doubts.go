@@ -32,11 +32,15 @@ func Doubts(s *scrolls.Scroll, applied []state.Applied) []Doubt {
 		all = append(all, Doubt{PlacedProblem: w})
 	}
 	all = append(all, shellWordDoubts(s)...)
+	inModule := map[string]bool{}
+	for _, leaf := range s.Leaves {
+		inModule[leaf.Path] = leaf.InModule
+	}
 	var declared []declaredTrigger
 	for _, g := range s.Glyphs() {
 		for _, t := range port.TriggersOf(g) {
 			if !slices.Contains(g.Secret, t.Argument()) {
-				declared = append(declared, declaredTrigger{t, g})
+				declared = append(declared, declaredTrigger{t, g, inModule[g.Leaf]})
 			}
 		}
 	}
@@ -58,7 +62,8 @@ func Doubts(s *scrolls.Scroll, applied []state.Applied) []Doubt {
 
 type declaredTrigger struct {
 	port.Trigger
-	glyph *scrolls.Glyph
+	glyph      *scrolls.Glyph
+	isInModule bool
 }
 
 func (t declaredTrigger) doubt(summary, detail string) Doubt {

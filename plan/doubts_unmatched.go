@@ -76,6 +76,8 @@ func (k *knownKeys) whyUnmatched(t declaredTrigger, text string) string {
 	switch {
 	case !slices.Contains(port.Strings(t.glyph.Attrs, t.Argument()), text): // the kind added this entry
 		return ""
+	case t.isInModule && strings.Contains(text, "/**/"): // a module watches for files that most scrolls lack
+		return ""
 	case triggers.IsPath(text):
 		return k.whyPathIsUnmatched(t, strings.TrimRight(text, "/"))
 	case port.IsPattern(text):

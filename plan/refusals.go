@@ -71,12 +71,27 @@ func newRefusal(s *scrolls.Scroll, secrets *scrolls.Secrets, g *scrolls.Glyph, h
 	if !isWritten {
 		at = g.At
 	}
+	if h.Where == port.InModuleBlock {
+		if i := slices.IndexFunc(s.Leaves, func(l *scrolls.Leaf) bool { return l.Path == g.Leaf && l.InModule }); i >= 0 {
+			at = s.Leaves[i].IncludedAt
+		} else {
+			h.Where = ""
+		}
+	}
 	return &Refusal{Harm: h, at: at, scroll: s}
+}
+
+// writtenHarms returns the harm that g's argument refuse names, if any.
+func writtenHarms(g *scrolls.Glyph) []port.Harm {
+	if g.Refusal == nil {
+		return nil
+	}
+	return []port.Harm{{What: g.Refusal.Harm, Left: g.Refusal.Harm, Cures: g.Refusal.Cures, Where: port.InModuleBlock}}
 }
 
 // harmsInText returns the harms that g would do on any host.
 func harmsInText(g *scrolls.Glyph) []port.Harm {
-	all := exposedSecrets(g)
+	all := append(exposedSecrets(g), writtenHarms(g)...)
 	if kind := port.FormOf(g); kind != nil && kind.Harms != nil {
 		all = append(all, kind.Harms(g)...)
 	}
@@ -127,7 +142,7 @@ func (pl *planner) refuseHarms() error {
 				g = pl.withLaterMarks(g)
 				for _, h := range harmsOf(t, g) {
 					switch r := newRefusal(pl.Scroll, pl.plan.secrets, g, h); {
-					case t.CreatesOrChanges(g.Key):
+					case pl.causes(t, g, h):
 						refused = append(refused, r)
 					case h.Left != "":
 						pl.plan.LeftHarms = append(pl.plan.LeftHarms, r.Harm)
@@ -158,4 +173,25 @@ func harmsOf(t *port.Turn, g *scrolls.Glyph) []port.Harm {
 		}
 	}
 	return all
+}
+
+// causes reports whether the run would do a harm of g by more than a repair.
+func (pl *planner) causes(t *port.Turn, g *scrolls.Glyph, h port.Harm) bool {
+	if !h.ComesWithRun {
+		return t.CreatesOrChanges(g.Key)
+	}
+	return (t.Acts && t.CreatesOrChanges(g.Key)) || slices.ContainsFunc(pl.plan.Due, func(d Due) bool {
+		return d.Glyph.Key == g.Key && d.runsCommand() && pl.createsOrChangesAny(d.Because)
+	})
+}
+
+func (pl *planner) createsOrChangesAny(keys []scrolls.Key) bool {
+	for _, leaf := range pl.plan.Leaves {
+		for _, t := range leaf.Turns {
+			if slices.ContainsFunc(t.Set, func(g *scrolls.Glyph) bool { return slices.Contains(keys, g.Key) && t.CreatesOrChanges(g.Key) }) {
+				return true
+			}
+		}
+	}
+	return false
 }

@@ -77,7 +77,9 @@ type dataReader struct {
 }
 
 func newDataReader(e *evaluator, glyphs *glyphReader) *dataReader {
-	return &dataReader{opts: e.opts, log: e.log, unknown: e.unknown, exprs: e, glyphs: glyphs, dataKinds: indexData(e.opts.Data)}
+	r := &dataReader{opts: e.opts, log: e.log, unknown: e.unknown, exprs: e, glyphs: glyphs, dataKinds: indexData(e.opts.Data)}
+	glyphs.usesDefaultsForHost = r.usesDefaultsForHost
+	return r
 }
 
 func (r *dataReader) dataBlocks(body *hclsyntax.Body) map[string]*hclsyntax.Block {
@@ -214,7 +216,7 @@ func (s *Scroll) Recall(g *Glyph) (map[string]string, error) {
 }
 
 // usesDefaultsForHost reports whether the current module is loaded without a host, and uses a data block's default. A
-// precondition cannot be judged from such a default.
+// precondition or a refusal cannot be judged from such a default.
 func (r *dataReader) usesDefaultsForHost() bool {
 	return r.opts.Read == nil && slices.ContainsFunc(r.all, func(d *Datum) bool {
 		return d.Values != nil && strings.HasPrefix(d.Name, joinPath(r.exprs.module.path, "data."))

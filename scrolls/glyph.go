@@ -21,6 +21,8 @@ type glyphReader struct {
 	budget            *budget
 	files             *sourceFiles
 	exprs             *evaluator
+	// usesDefaultsForHost is dataReader.usesDefaultsForHost, which newDataReader sets.
+	usesDefaultsForHost func() bool
 
 	// The treeReader sets formerPaths and enclosingUses as it enters a scroll block. enclosingUses are the outputs that the
 	// for_each and when of the enclosing blocks use.

@@ -7,10 +7,11 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/convert"
+	"github.com/zclconf/go-cty/cty/gocty"
 )
 
 // metaArguments are the arguments that every kind of glyph accepts.
-var metaArguments = []string{"for_each", "when", "on_undeclare", "protect", "moved_from"}
+var metaArguments = []string{"for_each", "when", "on_undeclare", "protect", "moved_from", "refuse"}
 
 // readMetaArgument reads attr into g if it is one of the metaArguments, and reports whether it was.
 func (r *glyphReader) readMetaArgument(g *Glyph, kind *kindInfo, attr *hclsyntax.Attribute, ctx *hcl.EvalContext) bool {
@@ -20,7 +21,7 @@ func (r *glyphReader) readMetaArgument(g *Glyph, kind *kindInfo, attr *hclsyntax
 	switch attr.Name {
 	case "for_each", "when":
 		return true // evaluator.instances has already evaluated these
-	case "protect", "on_undeclare", "moved_from":
+	case "protect", "on_undeclare", "moved_from", "refuse":
 		if kind.isCheck {
 			return false
 		}
@@ -38,7 +39,7 @@ func (r *glyphReader) readMetaArgument(g *Glyph, kind *kindInfo, attr *hclsyntax
 		r.log.fail(summary, detail, attr.Expr.Range())
 		return true
 	}
-	if value.IsMarked() {
+	if value.ContainsMarked() {
 		return wrong("Argument is sensitive", fmt.Sprintf("%q says what golem does, which is shown; it cannot come from a sensitive value.", attr.Name))
 	}
 	switch {
@@ -53,6 +54,15 @@ func (r *glyphReader) readMetaArgument(g *Glyph, kind *kindInfo, attr *hclsyntax
 		g.Protect = is.True()
 		return true
 	case value.IsNull():
+		return true
+	case attr.Name == "refuse":
+		refusal, isValid := refusalOf(value)
+		if !isValid {
+			return wrong("Wrong type of value", `refuse is null, or like { harm = "one sentence", cures = ["input = true"] }.`)
+		}
+		if !usesComputedNames(attr.Expr) || !r.usesDefaultsForHost() {
+			g.Refusal = refusal
+		}
 		return true
 	case value.Type() != cty.String || !value.IsKnown():
 		return wrong("Wrong type of value", fmt.Sprintf("%q is a text; %s is given.", attr.Name, describeValue(value)))
@@ -82,4 +92,16 @@ func (r *glyphReader) readMovedFrom(g *Glyph, kind *kindInfo, attr *hclsyntax.At
 		g.MovedFrom = key
 	}
 	return true
+}
+
+// A Refusal is the value of the argument refuse: a harm that the glyph would do, and the lines that each end the refusal.
+type Refusal struct {
+	Harm  string   `json:"harm" cty:"harm"`
+	Cures []string `json:"cures" cty:"cures"`
+}
+
+func refusalOf(value cty.Value) (refusal *Refusal, isValid bool) {
+	refusal = &Refusal{}
+	typed, err := convert.Convert(value, cty.Object(map[string]cty.Type{"harm": cty.String, "cures": cty.List(cty.String)}))
+	return refusal, err == nil && gocty.FromCtyValue(typed, refusal) == nil && refusal.Harm != "" && len(refusal.Cures) > 0
 }

@@ -101,6 +101,8 @@ type Glyph struct {
 	// may be a directory (Attr.Directory).
 	Files map[string]string `json:"Files"`
 	At    Place             `json:"At"` // the block's header
+	// Refusal is nil unless the block has the argument refuse.
+	Refusal *Refusal `json:"Refusal,omitempty"`
 	// AdoptAt is where an adopt block names the key; nil for none.
 	AdoptAt    *Place `json:"AdoptAt"`
 	attrRanges []attrRange
@@ -125,6 +127,8 @@ type Leaf struct {
 	// Checks are the leaf's check blocks. They must pass after its glyphs are applied and its triggers have run.
 	Checks []*Glyph `json:"Checks"`
 	At     Place    `json:"At"`
+	// IncludedAt is the header of the scroll block that includes the leaf's module; zero outside a module.
+	IncludedAt Place `json:"IncludedAt,omitzero"`
 	// InModule is true if a module declares the leaf. A plan then only counts the leaf's minor changes.
 	InModule bool `json:"InModule,omitempty"`
 

@@ -229,6 +229,7 @@ func (t *treeReader) readModuleBody(policy Policy) {
 
 func (t *treeReader) readLeaf(body *hclsyntax.Body, blocks, checks []*hclsyntax.Block, path string, policy Policy) {
 	leaf := &Leaf{Path: path, Policy: policy, At: body.SrcRange, Claims: t.claims.claimsAround(path), InModule: t.exprs.module.path != ""}
+	leaf.IncludedAt = t.exprs.module.includedAt
 	since, unsure := len(t.unknown.reasons), t.unknown.forEachCount
 	if path == "" {
 		leaf.Path = t.name // the root itself is the leaf, so name it after the scroll

@@ -60,7 +60,7 @@ func KeywordHeadings() map[string]string {
 		"scroll": "Scrolls and leaves", "leaf": "Scrolls and leaves", "needs": "Scrolls and leaves", "needed_by": "Scrolls and leaves",
 		"module": "Modules", "source": "Modules",
 		"name": "The top", "locals": "The top", "output": "Modules", "claims": "Claims and preconditions", "precondition": "Claims and preconditions",
-		"glyph": "Glyphs", "ensure": "Glyphs", "for_each": "Glyphs", "when": "Glyphs", "protect": "Glyphs", "on_undeclare": "Glyphs", "moved_from": "Glyphs",
+		"glyph": "Glyphs", "ensure": "Glyphs", "for_each": "Glyphs", "when": "Glyphs", "protect": "Glyphs", "on_undeclare": "Glyphs", "refuse": "Glyphs", "moved_from": "Glyphs",
 		"adopt": "Adopt blocks", "validate": "Validate", "variable": "Variables", "host": "Host facts", "data": "Data",
 		"functions": "Functions", "policy": "Policy", "retry": "Policy", "check": "Checks",
 	}

@@ -29,7 +29,7 @@ func scrollSchema(p Golem) *hclschema.BodySchema {
 	inner := p.policySchema()
 	for _, kind := range port.Kinds() {
 		body := kindBodySchema(kind.Attrs, kind.LabelAttr)
-		maps.Copy(body.Attributes, p.keywordBodySchema("for_each", "when", "protect", "on_undeclare", "moved_from").Attributes)
+		maps.Copy(body.Attributes, p.keywordBodySchema("for_each", "when", "protect", "on_undeclare", "moved_from", "refuse").Attributes)
 		inner[kind.Name] = blockSchema(cmp.Or(kind.LabelAttr, "label"), body, kind.Doc)
 	}
 	inner["check"] = p.dependentBlockSchema("check", checks.Kinds)

@@ -30,6 +30,8 @@ func runForModule(ctx context.Context, h *host.Host, version string, args []stri
 		return selfcopy.For(args[1], version).Check()
 	case "admins", "sshd", "firewall":
 		return modulecheck.Run(ctx, h, args[0], args[1], args[2:], stdout)
+	case "site":
+		return runForSite(args[1], args[2:])
 	case "dump":
 		return localdumps.Dump(ctx, h, args[1], args[2:], stdout)
 	case "restore":

@@ -2,6 +2,7 @@ package modules
 
 import (
 	"archive/zip"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -27,6 +28,9 @@ var secretAs = map[string]string{
 	"map(object({ schedule = string, command = list(string) }))": `{ a = { schedule = "daily", command = ["/bin/echo", var.s] } }`,
 }
 
+// typedInput matches the name and the type of a module's input.
+var typedInput = regexp.MustCompile(`(?m)^variable "(\w+)" \{\n(?:  .*\n)*?  type +=\s(.*)`)
+
 // requiredInputs make each module declare its glyphs.
 var requiredInputs = map[string]map[string]string{
 	"app":         {"name": `"shop"`, "repository": `"/srv/git"`, "command": `["/bin/true"]`, "port": "3000"},
@@ -35,7 +39,7 @@ var requiredInputs = map[string]map[string]string{
 	"site":        {"domains": `["a.test"]`, "root": `"/srv/www"`},
 	"compose":     {"project": `"shop"`, "compose": `"services: {}"`},
 	"mariadb":     {"name": `"shop"`},
-	"postgresql":  {"name": `"shop"`},
+	"postgresql":  {"name": `"shop"`, "server_version": "17"},
 	"pull":        {"repository": `"/srv/git"`},
 	"restic":      {"repository": `"/srv/backup"`, "password": `"another password"`},
 }
@@ -46,14 +50,13 @@ func TestLawASecretInAnyInputOfAModuleIsHiddenInMessages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	input := regexp.MustCompile(`(?m)^variable "(\w+)" \{\n(?:  .*\n)*?  type +=\s(.*)`)
 	var taken []string
 	for _, m := range all {
 		dir, source := writeModule(t, m.files)
 		if _, err := loadWithSecret(t, dir, m.Name, "", "", "unused"); err != nil {
 			t.Fatalf("%s does not load with its required inputs: %v", m.Name, err)
 		}
-		for _, match := range input.FindAllStringSubmatch(source, -1) {
+		for _, match := range typedInput.FindAllStringSubmatch(source, -1) {
 			if secretAs[match[2]] != "" && takesAndHidesSecrets(t, dir, m.Name, match[1], secretAs[match[2]]) {
 				taken = append(taken, m.Name+"."+match[1])
 			}
@@ -66,6 +69,34 @@ func TestLawASecretInAnyInputOfAModuleIsHiddenInMessages(t *testing.T) {
 		if !slices.Contains(taken, control) {
 			t.Errorf("%s takes no secret, only %v", control, taken)
 		}
+	}
+}
+
+// Without a mode, a new file with a secret would be closed to its server, and an existing one would be refused without a cure.
+func TestLawEachFileOfAModuleThatGetsASecretHasAPrivateMode(t *testing.T) {
+	all, err := All()
+	must(t, err)
+	files := 0
+	for _, m := range all {
+		dir, source := writeModule(t, m.files)
+		for _, match := range typedInput.FindAllStringSubmatch(source, -1) {
+			scroll, err := loadWithSecret(t, dir, m.Name, match[1], cmp.Or(secretAs[match[2]], "null"), "mark1234")
+			if err != nil {
+				continue // the module refuses a secret there
+			}
+			for _, g := range scroll.Glyphs() {
+				if g.Kind != "file" || !g.IsSensitive("content") {
+					continue
+				}
+				files++
+				if mode, _ := g.Attrs["mode"].(string); !strings.HasSuffix(mode, "0") {
+					t.Errorf("%s: with a secret in %s, %s has the mode %q", m.Name, match[1], g.Key, mode)
+				}
+			}
+		}
+	}
+	if files < 10 {
+		t.Errorf("only %d files got a secret", files)
 	}
 }
 

@@ -33,6 +33,7 @@ sql "UPDATE orders SET price = price + 1; INSERT INTO steps VALUES ('$step')"
   repository = "` + sharedRepository + `"
   command    = ["sleep", "infinity"]
   migrate    = [["sh", "-e", "migrate.sh"]]
+  checkpoint = []
 }
 `
 	// ownMigration is a command of the user's, with further arguments.
@@ -178,7 +179,7 @@ func testAReleasedPythonAppMigratesOnOneHostFirst(p sharingPair) {
 	archive := p.t.TempDir() + "/module.tar"
 	harness.NoError(p.t, harness.Quiet(machine.OfHistory("archive", "--prefix=modules/python-app/", "--output="+archive, machine.ModulesOf(released)+"/python-app")))
 	harness.NoError(p.t, harness.Quiet(exec.Command("tar", "-xf", archive, "-C", p.Dir)))
-	p.scroll("blog", strings.Replace(fmt.Sprintf(sharingApp, "python-app", "blog"), "\n}", "\n  requirements = null\n}", 1))
+	p.scroll("blog", strings.Replace(fmt.Sprintf(sharingApp, "python-app", "blog"), "checkpoint = []", "requirements = null", 1))
 	p.hosts["web1"].Push("echo blog >step")
 	harness.Says(p.t, p.apply(0, "blog.hcl"), "The migration command:python-app-blog-migrate runs on web1 first")
 	p.selects("1", "SELECT price FROM orders")

@@ -22,6 +22,8 @@ const (
   command = ["python3", "site.py"]
   port    = 8081
   health  = "/"
+
+  checkpoint = []
 }
 `
 	queryingSite = `import http.server, subprocess

@@ -76,7 +76,7 @@ func TestBadInputLeavesAnApplicationRunning(t *testing.T) {
 	h.rule("a new env reaches every program literally, and loses no request", func(t *testing.T) {
 		const secret = "a'b\"c$d`e\\f%g\n h"
 		h.declare(inputs, withSpare, `after = ["nginx"]`, `env = { SECRET = "a'b\"c$d`+"`"+`e\\f%g\n h" }`,
-			`migrate = [["sh", "-c", "printenv SECRET >>~/migration"]]`,
+			`migrate = [["sh", "-c", "printenv SECRET >>~/migration"]]`, "checkpoint = []",
 			`workers = { mail = ["sh", "-c", "printenv SECRET >~/worker; exec sleep 1d"] }`,
 			`jobs = { tidy = { schedule = "2099-01-01", command = ["sh", "-c", "printenv SECRET >~/job"] } }`)
 		h.visit(h.release)

@@ -18,7 +18,7 @@ func wantWords(m *machine.Machine, what, got, want string) {
 func TestDjangoRollsBackWithItsRows(t *testing.T) {
 	s := bootShop(t)
 	sql := func(text string) string { return s.SQL("postgresql", "shop", text) }
-	s.declare("shop", shopReleaseInputs, shopEnv, `checkpoint = ["database:shop"]`)
+	s.declare("shop", shopReleaseInputs, shopEnv)
 	s.Apply()
 	sql("INSERT INTO auth_group (name) VALUES ('first')")
 

@@ -166,8 +166,15 @@ openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=db -keyout key.pem -out cert
 		}
 		client.IsRefused(machine.HostAddress, 3306)
 	})
-	siteRule(t, m, "a client of a server with its default settings connects", func(t *testing.T) {
+	var byDefault string // the input that a server without TLS needs
+	siteRule(t, m, "a client of a server with its default settings connects, but in clear text only if the block says so", func(t *testing.T) {
 		declareClients(m, "mariadb", `"`+thirdAddress+`"`)
+		if strings.TrimSpace(m.SQL("mariadb", "mysql", "SELECT @@have_ssl")) != "YES" {
+			said := m.Golem(1, "plan", machine.Site).Stderr
+			harness.Says(t, oneLine(said), "offers no TLS")
+			byDefault = harness.Cures(t, said)[0]
+		}
+		declareClients(m, "mariadb", `"`+thirdAddress+`"`, byDefault)
 		m.Apply()
 		m.Settled()
 		harness.Says(t, connect(thirdAddress), "in as shop@"+thirdAddress)
@@ -190,7 +197,7 @@ openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=db -keyout key.pem -out cert
 		m.Golem(0, "rollback", "--auto-approve", machine.Site)
 		harness.Says(t, connect(thirdAddress, "--skip-ssl"), "Access denied")
 		harness.Says(t, connect(thirdAddress, "--ssl"), "in as shop@")
-		declareClients(m, "mariadb", `"`+thirdAddress+`"`)
+		declareClients(m, "mariadb", `"`+thirdAddress+`"`, byDefault)
 		m.Apply()
 		harness.Says(t, connect(thirdAddress), "in as shop@")
 	})

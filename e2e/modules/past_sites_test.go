@@ -116,7 +116,7 @@ func testAccess(t *testing.T, h *machine.HostWithPast) {
 	const url, chosen = "http://staging.example.org", `pä$$ "word" #1`
 	recipe := harness.Snippet(t, harness.ReadPage(t, machine.ModulesDir+"/site/README.md"), "private")
 	recipe = strings.Replace(recipe, "value }", fmt.Sprintf("value, bob = %q, cyd = %q, dan = \"dan:%[1]s\" }", hash, chosen), 1)
-	recipe = strings.Replace(recipe, "  allow ", "  extra = \"set_real_ip_from 127.0.0.1;\"\n  allow ", 1)
+	recipe = strings.Replace(recipe, "certificate = scroll.certificate.files", `trusted_proxies = ["127.0.0.1"]`, 1)
 	// The packages of nginx.org have another user than Debian's.
 	h.Sh("sed -i 's/^user www-data;/user proxy;/' /etc/nginx/nginx.conf")
 	defer h.Sh("sed -i 's/^user proxy;/user www-data;/' /etc/nginx/nginx.conf")
@@ -138,13 +138,13 @@ func testAccess(t *testing.T, h *machine.HostWithPast) {
 	}
 	harness.Says(t, fromHost("127.0.0.1", "/"), "403 Forbidden")
 	harness.Says(t, fromHost("127.0.0.71", "/index.html"), "403 Forbidden")
-	harness.Says(t, fromHost("127.0.0.1", "/", "--header", "X-Real-IP: 127.0.0.71"), "403 Forbidden")
+	harness.Says(t, fromHost("127.0.0.1", "/", "--header", "X-Forwarded-For: 127.0.0.71"), "403 Forbidden")
 	harness.Says(t, fromHost("127.0.0.71", "/", "--request", "POST"), "403 Forbidden")
 	harness.Says(t, fromHost("127.0.0.71", "/"), "the staging site")
 
 	// The health check gets past both, and so sees that the application is down.
 	h.Write("/var/lib/acme-challenge/.well-known/acme-challenge/token", "the token")
-	recipe = strings.NewReplacer("192.0.2.0/24", "198.51.100.7", `root       = "/srv/staging"`, `proxy = "http://127.0.0.1:9090"`).Replace(recipe)
+	recipe = strings.NewReplacer("192.0.2.0/24", "198.51.100.7", `root        = "/srv/staging"`, `proxy = "http://127.0.0.1:9090"`).Replace(recipe)
 	h.Declare(hurried + recipe)
 	h.Apply()
 	awaitPage(h, "403 Forbidden", "--user", "anna:"+generated, url)
@@ -183,17 +183,17 @@ func testUpdatedDefaultServer(t *testing.T, h *machine.HostWithPast) {
 	h.Check(os.CopyFS(h.Inside(machine.Site+"/modules"), copies))
 	h.Declare(stagingSite(withOwnCertificate))
 	h.Apply()
-	hasTheDefault := func() {
+	hasTheDefault := func(plainAnswer string) {
 		awaitPage(h, "421", "https://www.wiki.test")
-		harness.Says(t, visit(h, "http://www.wiki.test"), "301 Moved")
+		awaitPage(h, plainAnswer, "http://www.wiki.test")
 		harness.Says(t, visit(h, "https://wiki.test"), "the wiki")
 	}
-	hasTheDefault()
+	hasTheDefault("301 Moved")
 
 	h.Must("env", "-C", machine.Site, "golem", "add", "--update", "site")
 	const warning = "do not reach the server in /etc/nginx/sites-enabled/wiki"
 	harness.Says(t, h.Apply().Stdout, warning)
-	hasTheDefault()
+	hasTheDefault("421 Misdirected")
 	h.Settled()
 	harness.Hides(t, "default_server", h.Plan())
 }

@@ -19,7 +19,7 @@ func bootMigratingShop(t *testing.T, repository string, inputs ...string) *machi
 	m := machine.BootWhole(t)
 	m.NewMachineID()
 	app := use(m, "app", "app", `name = "shop"`, fromGit, `command = ["sleep", "infinity"]`, `uploads = "/media/"`, `needs = ["database"]`,
-		`migrate = [["psql", "-v", "ON_ERROR_STOP=1", "-qf", "migrate.sql", "shop"]]`)
+		`migrate = [["psql", "-v", "ON_ERROR_STOP=1", "-qf", "migrate.sql", "shop"]]`, "checkpoint = []")
 	m.Declare(hurried + "variable \"restore\" { default = null }\n" + use(m, "database", "postgresql", `name = "shop"`) + app +
 		use(m, "backup", "restic", append(inputs, `repository = "`+repository+`"`, withPassword, `ignore = ["/srv/repo"]`, "restore = var.restore")...))
 	return m

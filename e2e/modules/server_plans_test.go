@@ -67,7 +67,7 @@ func TestAServersPlansAreShortAndShowNoMachinery(t *testing.T) {
 	m.Sh(`cd /srv/repo/shop; for subject in "Add the column discount" "Show the new price"; do
   echo "$subject" >index.html; git -c user.name=a -c user.email=a@b commit -qam "$subject"
 done`)
-	says(m.Apply().Stdout, "2 commits", "Show the new price", "migrate shop: python3 migrate.py (cannot be undone)", `shop.service after "switch to the release"`)
+	says(m.Apply().Stdout, "2 commits", "Show the new price", "migrate shop: python3 migrate.py (golem rollback --data undoes it)", `shop.service after "switch to the release"`)
 	harness.Says(t, m.Golem(0, "show", "--log").Stdout, "| migrated (sensitive value)")
 	says(m.Golem(0, "rollback", "--auto-approve", machine.Site).Stdout, "undoes 2 commits")
 }

@@ -110,7 +110,7 @@ func TestDumpsCanBeTrusted(t *testing.T) {
 		s.Golem(0, "check")
 		s.Sh("touch -d 2019-06-01 " + shopDumps + "/2*.dump")
 		harness.Says(s.T, s.Golem(3, "check").Stdout, "was due on Wed 2020-01-01")
-		s.Sh("sed -i 's/private = true//' " + machine.Site + "/main.hcl")
+		s.Sh("sed -i 's/private = true/private = false/' " + machine.Site + "/main.hcl")
 		s.Apply()
 		s.Must("psql", "-Xc", "SELECT", "postgresql://blog:blog@127.0.0.1/shop")
 

@@ -73,6 +73,35 @@ func TestSites(t *testing.T) {
 	} {
 		siteRule(t, m, c.rule, func(t *testing.T) { harness.Says(t, ask(m, 80, c.domain, c.path), c.want) })
 	}
+	siteRule(t, m, "a site that is its port's only server passes on no other Host", func(t *testing.T) {
+		m.Write(machine.Site+"/alone.hcl", use(m, "alone", "site", `domains = ["alone.test"]`, application, "port = 8080"))
+		defer m.Must("rm", machine.Site+"/alone.hcl")
+		m.Apply()
+		answers(m, 8080, "alone.test", "/", "host=alone.test:8080")
+		harness.Says(t, ask(m, 8080, "other.example", "/"), "421 Misdirected Request")
+	})
+	siteRule(t, m, "passwords in clear text are refused, and an .htaccess counts in the run that writes it", func(t *testing.T) {
+		declareStaff := func(input string) {
+			m.Write(machine.Site+"/staff.hcl", "scroll \"rules\" {\nfile \"/srv/staff/in side/.htaccess\" { content = \"Deny from all\" }\n}\n"+
+				use(m, "staff", "site", `domains = ["staff.test"]`, `root = "/srv/staff"`, `basic_auth = { a = "xyzzy" }`, input))
+		}
+		defer m.Must("rm", machine.Site+"/staff.hcl")
+		declareStaff("")
+		said := m.Golem(1, "validate", machine.Site).Stderr
+		harness.Says(t, m.ApplyFails(3), "clear text")
+		declareStaff(harness.Cures(t, said)[0])
+		harness.Hides(t, "never fires", m.Apply().Stdout)
+		m.Sh("sed -i 's/in side/out side/' " + machine.Site + "/staff.hcl")
+		m.Apply()
+		answers(m, 80, "staff.test", "/out%%20sidestep", "401 Unauthorized")
+		answers(m, 80, "staff.test", "//out%%20side/a", "403 Forbidden")
+	})
+	siteRule(t, m, "an .htaccess that a program has written counts from the next apply on", func(*testing.T) {
+		m.Write("/srv/media/.htaccess", "Require all denied")
+		defer m.Must("rm", "/srv/media/.htaccess")
+		m.Apply()
+		answers(m, 80, "a.test", "/media/a.txt", "403 Forbidden")
+	})
 	siteRule(t, m, "health counts beside root", func(*testing.T) {
 		m.Write("/run/no-files", "")
 		defer m.Must("rm", "/run/no-files")

@@ -243,7 +243,7 @@ func (s *scan) visit(e files.Entry) {
 	if mount := s.mounts.Of(e.Path); mount != "/" && !slices.Contains(s.count.Mounts, mount) && !s.mounts.IsTransient(mount) {
 		s.count.Mounts = append(s.count.Mounts, mount)
 	}
-	if !sqlitecopy.IsDatabase(e) {
+	if !e.IsSQLite() {
 		return
 	}
 	s.copy.HasDatabaseFiles = true

@@ -21,6 +21,8 @@ type DataSet struct {
 	Mounts []string
 	// Services has the units, and the projects as "compose:NAME", that stop while golem copies or moves the files.
 	Services []string
+	// FoundNothing is true if the argument only has places to search, and they hold no data.
+	FoundNothing bool
 	// IsTakenInStep is true if the kind calls World.Checkpoint in the middle of its step, and then starts the services itself.
 	IsTakenInStep bool
 }

@@ -19,7 +19,14 @@ type Harm struct {
 	Where string
 	// Left is set if the host has the harm already. It replaces What in golem status, for a glyph that the run does not change.
 	Left string
+	// ComesWithRun is set for a command that does the harm only when it runs. The plan then also refuses a run that the change of
+	// another glyph triggers, and no edit that runs nothing.
+	ComesWithRun bool
 }
+
+// InModuleBlock is the Harm.Where of cures that are inputs of the glyph's module. The refusal then points at the block that
+// includes the module. For a glyph outside a module, it stands for the default.
+const InModuleBlock = "in the module's block"
 
 // Advice returns the cures as a hint, each on its own lines.
 func (h Harm) Advice() string {

@@ -20,12 +20,29 @@ create_target() {
   fi
 }
 
+has_data() { [[ -e $1 && -n $(find -H "$1" ! -type d -print -quit) ]]; }
+
+# keep_data_in_reach PATH TARGET fails if the running release has the path's data in another place, and the target has none.
+keep_data_in_reach() {
+  local old
+  old=$(readlink "current/code/$1") || return 0
+  [[ $old = /* && $old != "$source"/* && $old != "$dir"/* && ! $old -ef $2 ]] && has_data "$old" && ! has_data "$2" || return 0
+  fail "the shared path $1 would start empty in $2, while its data is in $old. Stop $name and copy the data with cp -aT, or keep its place: shared = { \"$1\" = \"$old\" }"
+}
+
+# The site denies a directory by its .htaccess, so that file reaches the lasting data even from a later commit.
+add_htaccess() {
+  [[ ! -f $code/$1/.htaccess || ! -d $2 || -e $2/.htaccess || -O $2 ]] || step cp -- "$1/.htaccess" "$2/"
+}
+
 link_shared() {
   local i path target
   for i in "${!shared_paths[@]}"; do
     path=${shared_paths[i]%/} target=${shared_targets[i]%/}
     is_in_code "$(dirname -- "$path")" || fail "the shared path $path leaves the code: a directory above it is a link, or is shared"
+    keep_data_in_reach "$path" "$target"
     create_target "${shared_paths[i]}" "$target"
+    add_htaccess "$path" "$target"
     mkdir -p "$(dirname "$code/$path")"
     rm -rf "${code:?}/$path"
     ln -s "$target" "$code/$path"

@@ -37,6 +37,8 @@ locals {
     for path in toset(var.shared) : path => trimsuffix(path, "/") == local.uploads_path ? local.uploads : "${local.data}-shared/${path}"
   })
 
+  lasting_paths = concat([local.data], [for target in values(local.shared) : target if target != local.uploads])
+
   fallback = var.fallback == null ? null : "/${trimprefix(var.fallback, "/")}"
 
   # A release has a copy of each static directory, unless the directory holds shared data.

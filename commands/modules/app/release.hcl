@@ -75,7 +75,7 @@ command "migrate" {
   onlyif       = [local.release, "needs", "migrate"]
   retry        = false
   triggered_by = local.migration_sources
-  checkpoint   = local.checkpoint
+  checkpoint   = local.migrated_data
 }
 
 command "stage" {

@@ -141,10 +141,9 @@ variable "migrate" {
 }
 
 variable "checkpoint" {
-  description = "The data to copy before each migration, for golem rollback --data: absolute paths, and databases of this host, like \"database:shop\"."
+  description = "The data to copy before each migration, like \"database:shop\" or a path. By default, migrate gets the application's SQLite files and the databases in env."
   type        = list(string)
-  default     = []
-  nullable    = false
+  default     = null
 }
 
 variable "before_switch" {

@@ -8,14 +8,23 @@ data "secret" "password" {
   version = var.password_version
 }
 
+# The server's version, if it is installed, and "certificate" if a file of settings other than the module's names one.
+data "command" "server" {
+  run     = length(var.clients) == 0 ? ["true"] : ["sh", "-c", file("server.sh"), "golem-mariadb-server", local.conf]
+  default = ""
+}
+
 locals {
   conf  = "/etc/mysql/mariadb.conf.d/70-${var.name}.cnf"
   dumps = "/var/backups/mariadb/${var.name}"
   check = "/usr/local/sbin/golem-mariadb-check"
 
+  settings = join("", concat(["[mariadbd]\n"], [for key, value in var.settings : "${key} = \"${replace(value, "/[\"\\\\]/", "\\$0")}\"\n"]))
+
   is_given     = nonsensitive(var.given_password != null)
-  has_password = local.is_given || var.password
-  password     = local.is_given ? var.given_password : var.password ? data.secret.password.value : null
+  has_password = local.is_given || var.password != false
+  password     = local.is_given ? var.given_password : local.has_password ? data.secret.password.value : null
+  is_unasked   = !local.is_given && var.password == null ? true : null
   url_password = local.is_given ? replace(urlencode(coalesce(var.given_password, "-")), "+", "%20") : data.secret.password.value
 
   # The user has an account for each client. MariaDB wants a netmask, and reads the netmask 0.0.0.0 as none.
@@ -24,6 +33,12 @@ locals {
     for network in local.clients :
     network == "0.0.0.0/0" ? "%" : can(regex("^[0-9.]+/32$|:", network)) ? cidrhost(network, 0) : "${cidrhost(network, 0)}/${cidrnetmask(network)}"
   ]
+
+  # From 11.4 on, MariaDB makes a certificate itself. Who writes the setting ssl has chosen.
+  is_old_system = try(tonumber(host.os.version_id) < { debian = 13, ubuntu = 25 }[host.os.id], false)
+  is_old_server = try(tonumber(format("%d%02d", regex("(\\d+)\\.(\\d+)\\.", data.command.server.stdout)...)) < 1104, local.is_old_system)
+  sets_tls      = anytrue([for key in nonsensitive(keys(var.settings)) : can(regex("^(skip[-_])?ssl([-_]cert)?$", key))])
+  lacks_tls     = local.is_old_server && !local.sets_tls && !strcontains(data.command.server.stdout, "certificate")
 
   # An account with a wildcard, from before the module, would admit other hosts.
   clients_hold = <<-EOT
@@ -44,7 +59,9 @@ apt "mariadb-server" {}
 file "settings" {
   when    = length(var.settings) > 0
   path    = local.conf
-  content = join("", concat(["[mariadbd]\n"], [for key, value in var.settings : "${key} = \"${replace(value, "/[\"\\\\]/", "\\$0")}\"\n"]))
+  content = local.settings
+  group   = issensitive(local.settings) ? "mysql" : null
+  mode    = issensitive(local.settings) ? "0640" : null
 
   # With --help, the server reads its settings and ends. The empty directory keeps it away from the data.
   validate = ["sh", "-c", "d=$(mktemp -d) && trap 'rm -r $d' EXIT && mariadbd --defaults-file=\"$0\" --datadir=$d -W0 --help --verbose >/dev/null", "%s"]
@@ -75,6 +92,8 @@ database_user "owner" {
   engine   = "mariadb"
   password = local.password
   grants   = { (var.name) = "all" }
+
+  default_password = local.is_unasked
 }
 
 database_user "client" {
@@ -84,7 +103,14 @@ database_user "client" {
   host        = each.key
   password    = local.password
   grants      = { (var.name) = "all" }
-  require_tls = true
+  require_tls = var.require_tls
+
+  default_password = local.is_unasked
+
+  refuse = !var.require_tls || !local.lacks_tls ? null : {
+    harm  = "this MariaDB offers no TLS, so the data of its clients would cross the network in clear text"
+    cures = ["require_tls = false # the network is private", "settings = { ssl_cert = \"/FILE\", ssl_key = \"/FILE\" } # offer TLS"]
+  }
 }
 
 # The scripts need a golem that lasts. /proc/self/exe is the golem that applies this scroll.

@@ -40,10 +40,9 @@ variable "collation" {
 }
 
 variable "password" {
-  description = "Whether the user gets a generated password. Without, an existing user keeps its own, and a new one logs in from the local account of its name."
+  description = "Whether the user gets a generated password. Without, it keeps its own, or logs in from the local account of its name. By default true, unless it has one."
   type        = bool
-  default     = true
-  nullable    = false
+  default     = null
 }
 
 variable "password_version" {
@@ -83,6 +82,13 @@ variable "clients" {
     condition     = length(var.clients) == 0 || local.has_password
     error_message = "A client needs a password. Write given_password, or remove password = false."
   }
+}
+
+variable "require_tls" {
+  description = "Whether the clients must connect with TLS. Before MariaDB 11.4, that needs ssl_cert and ssl_key in settings."
+  type        = bool
+  default     = true
+  nullable    = false
 }
 
 variable "settings" {

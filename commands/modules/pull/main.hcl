@@ -18,6 +18,11 @@ locals {
     pgp_keys   = join("\n", local.pgp_keys)
   }
 
+  settings_text = join("", concat(
+    [for name, value in local.settings : "${name}='${replace(value, "'", "'\\''")}'\n"],
+    ["set --"], [for flag in local.flags : " '${replace(flag, "'", "'\\''")}'"], ["\n"],
+  ))
+
   packages = {
     git             = true
     ca-certificates = startswith(var.repository, "https:")
@@ -38,10 +43,8 @@ file "script" {
 }
 
 file "/etc/default/golem-pull" {
-  content = join("", concat(
-    [for name, value in local.settings : "${name}='${replace(value, "'", "'\\''")}'\n"],
-    ["set --"], [for flag in local.flags : " '${replace(flag, "'", "'\\''")}'"], ["\n"],
-  ))
+  content = local.settings_text
+  mode    = issensitive(local.settings_text) ? "0600" : null
 }
 
 # This is no process glyph: golem runs inside the unit, so a change of the unit must never stop it.
@@ -69,6 +72,7 @@ file "/etc/systemd/system/golem-pull.service" {
 }
 
 file "/etc/systemd/system/golem-pull.timer" {
+  mode    = issensitive(var.schedule) ? "0600" : null
   content = <<-END
     [Timer]
     OnCalendar=${var.schedule}

@@ -10,7 +10,10 @@ locals {
   migration_sources = concat([for key in local.sources : key if key != "file:${local.dir}/*"], ["file:${local.dir}/settings", "file:${local.dir}/*env"])
 
   # Without migrate, the application may migrate at its start. The step before that start then takes the checkpoint.
-  checkpoint = length(var.checkpoint) > 0 ? var.checkpoint : null
+  checkpoint = try(length(var.checkpoint), 0) > 0 ? var.checkpoint : null
+
+  # golem looks for the data of migrate itself, unless the input names it.
+  migrated_data = var.checkpoint != null ? local.checkpoint : concat(["databases-in:${local.dir}/env"], formatlist("sqlite-in:%s", local.lasting_paths))
 
   # The commands of each step, as the end of its description.
   commands_of = {

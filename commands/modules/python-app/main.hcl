@@ -19,6 +19,8 @@ locals {
   release = "${local.dir}/release"
   url     = var.port == null ? null : "http://127.0.0.1:${var.port}"
 
+  lasting_paths = [local.data]
+
   static = merge(
     { for url, path in var.static : url => "${local.current}/static/${path}" },
     var.uploads == null ? {} : { (var.uploads) = local.uploads },
@@ -79,6 +81,20 @@ directory "data" {
   path  = local.data
   owner = var.name
   mode  = "0750"
+}
+
+# The code and its build may hold secrets, so only the application and nginx can enter.
+directory "private" {
+  for_each = toset([local.code, local.dir])
+  path     = each.key
+  group    = var.name
+  mode     = "0750"
+}
+
+access "nginx" {
+  path  = local.dir
+  user  = "www-data"
+  perms = "x"
 }
 
 git "code" {
@@ -191,7 +207,7 @@ command "migrate" {
   onlyif       = [local.release, "needs", "migrate"]
   retry        = false
   triggered_by = local.migration_sources
-  checkpoint   = local.checkpoint
+  checkpoint   = local.migrated_data
 }
 
 command "switch" {

@@ -267,7 +267,6 @@ discard() {
 # assemble_python VENV fills a new release of python-app.
 assemble_python() {
   mkdir -p venvs
-  [[ $(stat -Lc %A "$source") = *[xt] ]] || install -d -m 750 -g "$(id -g "$name")" "$release/code" # private code stays private
   copy_code
   make_venv "$release/code" "$dir/$1"
   ln -s "../../$1" "$release/venv"

@@ -98,6 +98,7 @@ locals {
     health        = var.health
     health_client = local.health_client
     proxies       = local.proxies
+    deny_rules    = length(local.served) > 0 ? local.deny_rules : null
 
     # The modules app and python-app keep uploads in such a directory.
     uploads        = [for path, directory in local.static : path if can(regex("^/var/lib/[^/]+-uploads/?$", directory))]
@@ -119,6 +120,8 @@ locals {
   }
   # A name that only this version of the site answers to: nginx reports no reload that failed.
   stamp = "${substr(sha256(templatefile("site.conf.tftpl", merge(local.settings, { stamp = "" }))), 0, 8)}.invalid"
+
+  site_text = templatefile("site.conf.tftpl", merge(local.settings, { stamp = local.stamp }))
 }
 
 claims = distinct([
@@ -153,17 +156,42 @@ file "passwords" {
 
 file "site" {
   path    = local.conf
-  content = templatefile("site.conf.tftpl", merge(local.settings, { stamp = local.stamp }))
+  content = local.site_text
+  mode    = issensitive(local.site_text) ? "0600" : null
   diff    = "named"
+
+  # The condition uses no local: validate skips such a condition in a module that reads data.
+  refuse = nonsensitive(var.basic_auth == null || var.certificate != null || length(var.trusted_proxies) > 0 || strcontains(var.extra, "ssl_certificate")) ? null : {
+    harm = "the site has no certificate, so the passwords of basic_auth would cross the network in clear text"
+    cures = [
+      "trusted_proxies = [\"127.0.0.1\"] # a proxy or a tunnel encrypts",
+      "certificate = scroll.certificate.files # from that module",
+    ]
+  }
 
   # A new first domain renames the file. The old one serves while a leaf above orders the certificate.
   remove_early = false
 }
 
+# /proc/self/exe is the golem that applies this scroll.
+command "htaccess" {
+  description = "deny the directories of ${local.name} whose .htaccess denies all"
+
+  when         = length(local.served) > 0
+  name         = local.deny_step
+  global       = true
+  run          = concat(["/proc/self/exe", "for-module", "site", "deny"], local.deny_arguments)
+  onlyif       = concat(["/proc/self/exe", "for-module", "site", "needs-deny"], local.deny_arguments)
+  undo         = ["rm", "-f", local.deny_rules]
+  on_change    = "rerun"
+  timeout      = "10m"
+  triggered_by = local.htaccess_sources
+}
+
 service "nginx" {
   state     = "running"
   enabled   = true
-  reload_on = concat(["file:${local.conf}"], local.certificate_keys)
+  reload_on = concat(["file:${local.conf}"], length(local.served) > 0 ? ["command:${local.deny_step}"] : [], local.certificate_keys)
 }
 
 check "http" {

@@ -12,7 +12,6 @@ import (
 	"os"
 	"path"
 	"runtime"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -25,28 +24,7 @@ import (
 	"golem/reconcilers/system/room"
 )
 
-const (
-	header       = "SQLite format 3\x00"
-	smallestPage = 512
-	timeout      = 6 * time.Hour
-)
-
-// IsDatabase reports whether a file has SQLite's header. To spare the disk, it opens only files that consist of whole
-// pages, or have a usual name.
-func IsDatabase(e files.Entry) bool {
-	hasUsualName := slices.Contains([]string{".db", ".sqlite", ".sqlite3"}, path.Ext(e.Name))
-	if e.Size() == 0 || (e.Size()%smallestPage != 0 && !hasUsualName) {
-		return false
-	}
-	f, err := e.Open()
-	if err != nil {
-		return false // restic reports a file that cannot be read
-	}
-	defer f.Close()
-	start := make([]byte, len(header))
-	_, err = io.ReadFull(f, start)
-	return err == nil && string(start) == header
-}
+const timeout = 6 * time.Hour
 
 // A View is a mount namespace, in which copies stand in for databases.
 type View struct {

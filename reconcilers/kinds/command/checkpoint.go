@@ -11,13 +11,17 @@ import (
 
 // DataOf is a part of the port.ResourceType. The engine takes the checkpoint before it journals the step, so that a failed copy
 // does not count as a run.
-func (reconciler) DataOf(_ context.Context, _ *port.World, t *port.Turn) (port.DataSet, bool, error) {
+func (reconciler) DataOf(ctx context.Context, w *port.World, t *port.Turn) (port.DataSet, bool, error) {
+	set, err := migratedData(ctx, w, t.Set[0])
+	if set.FoundNothing {
+		t.Harms = append(t.Harms, harmOfFindingNothing(w, t.Set[0])...)
+	}
 	work, hasWork := t.Work.(*single.Work[State])
-	if !hasWork {
-		return checkpoint.DataSetOf(t.Set[0]), false, nil
+	if err != nil || !hasWork {
+		return set, false, err
 	}
 	to := work.Change.To
-	return checkpoint.DataSetOf(t.Set[0]), t.Acts && to.runs && to.way != restoring, nil
+	return set, t.Acts && to.runs && to.way != restoring, nil
 }
 
 // takeCheckpoint is for a command that a trigger runs.
@@ -25,5 +29,9 @@ func takeCheckpoint(ctx context.Context, w *port.World, g *scrolls.Glyph) error 
 	if w.Checkpoint == nil || !checkpoint.IsWanted(w, g) {
 		return nil
 	}
-	return w.Checkpoint(ctx, checkpoint.DataSetOf(g))
+	set, err := migratedData(ctx, w, g)
+	if err != nil {
+		return err
+	}
+	return w.Checkpoint(ctx, set)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/replace"
 	"golem/reconcilers/kit/single"
@@ -271,7 +270,7 @@ func (commands) Want(ctx context.Context, w *port.World, v view) (target, error)
 	}
 	if IsHandler(g) {
 		to.Irreversible = append(to.Irreversible, "a rollback runs it again once its files are restored; a destroy does not")
-	} else if !hasUndo(g) && checkpoint.IsWanted(w, g) {
+	} else if !hasUndo(g) && hasCheckpoint(ctx, w, g) {
 		to.AddNote(undoneWithData)
 	} else if !hasUndo(g) {
 		to.Irreversible = append(to.Irreversible, "it has no undo, so what it does stays")

@@ -12,7 +12,7 @@
 //   - harm.go refuses a new version that needs an `on_change`, and retry.go decides whether a failed run is tried again.
 //   - created_file.go saves and restores the file in `creates`.
 //   - readback.go checks an undo.
-//   - checkpoint.go names the data that golem copies before a run.
+//   - checkpoint.go names the data that golem copies before a run, and find_data.go looks for that data.
 //   - run.go starts the programs, including the guards.
 //   - found.go records the original value that a command's undo needs.
 //   - capture.go runs a command on a copy of the host (package capture), and records its change set (held.go).

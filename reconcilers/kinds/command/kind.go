@@ -99,6 +99,8 @@ var Kind = port.Kind{
 				Name: checkpoint.Argument, Type: cty.List(cty.String), Default: "none",
 				Doc: "The data that the command migrates: absolute paths, and databases of this host by their keys, like `\"database:shop\"`. " +
 					"`!` before a path leaves that part out. golem copies the data before each run, for `golem rollback --data`. " +
+					"`\"sqlite-in:DIRECTORY\"` stands for the SQLite files there, and `\"databases-in:FILE\"` for the declared databases that a `file` of " +
+					"variables names. If those find nothing, golem refuses each run but the first. " +
 					"While it copies a path, the leaf's services stop. Changing it runs nothing.",
 			},
 			{
@@ -166,7 +168,7 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 			wrong(attr, "Not an absolute path", "%q must be written from the root, without \"..\", \".\" or a double slash.", p)
 		}
 	}
-	problems = slices.Concat(problems, port.CheckEnv(a), checkCapture(a, args), checkpoint.Check(a, ""))
+	problems = slices.Concat(problems, port.CheckEnv(a), checkCapture(a, args), checkCheckpoint(a))
 	if args.hasOnChange && !slices.Contains([]string{onChangeReplace, onChangeRerun, onChangeKeep}, args.onChange) {
 		wrong("on_change", "Invalid value for on_change", "Write %q, which undoes the old version first, %q, which undoes nothing, or %q, which only records the new version.",
 			onChangeReplace, onChangeRerun, onChangeKeep)

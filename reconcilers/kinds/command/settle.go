@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kit/single"
 	"golem/reconcilers/port"
@@ -25,7 +24,7 @@ func (commands) Settle(ctx context.Context, w *port.World, v view, to target, pl
 	isSkippedByGuard := declared && to.Effect == port.EffectRecord && v.Now.Rest != ""
 	if isSkippedByGuard && w.AfterChanges {
 		to.Verb, to.Reason = "may run", v.Now.Rest+" now; apply asks again, because the changes before it may alter that"
-		if !hasUndo(v.Glyph) && !captures(v.Glyph) && !checkpoint.IsWanted(w, v.Glyph) {
+		if !hasUndo(v.Glyph) && !captures(v.Glyph) && !hasCheckpoint(ctx, w, v.Glyph) {
 			to.Irreversible = []string{"if it runs then, what it does stays, because it has no undo"}
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kit/single"
 	"golem/reconcilers/port"
@@ -19,7 +18,7 @@ import (
 // Foretell returns the plan's entry for running a command because a glyph in its `triggered_by` changes.
 func (reconciler) Foretell(ctx context.Context, w *port.World, g *scrolls.Glyph, _, _ string) (*port.UnitEffect, error) {
 	if isDescribed(g) {
-		return &port.UnitEffect{Do: "run", Reason: "runs " + phrase(g), Caveat: caveatOf(w, g)}, nil
+		return &port.UnitEffect{Do: "run", Reason: "runs " + phrase(g), Caveat: caveatOf(ctx, w, g)}, nil
 	}
 	var more []string
 	if len(argumentsOf(g.Attrs).onlyIf) > 0 {
@@ -28,7 +27,7 @@ func (reconciler) Foretell(ctx context.Context, w *port.World, g *scrolls.Glyph,
 	switch {
 	case w.RollsBack && IsHandler(g):
 		more = append(more, "it loads the restored files")
-	case !hasUndo(g) && checkpoint.IsWanted(w, g):
+	case !hasUndo(g) && hasCheckpoint(ctx, w, g):
 		more = append(more, undoneWithData)
 	case !hasUndo(g) && !captures(g):
 		more = append(more, "it has no undo: a rollback can only run it again")
@@ -43,7 +42,7 @@ func (reconciler) Foretell(ctx context.Context, w *port.World, g *scrolls.Glyph,
 const undoneWithData = "golem rollback --data undoes it"
 
 // caveatOf returns the remark that follows the description of a triggered command, or "".
-func caveatOf(w *port.World, g *scrolls.Glyph) string {
+func caveatOf(ctx context.Context, w *port.World, g *scrolls.Glyph) string {
 	isRollback, isConditional := len(w.TakenBack) > 0, len(argumentsOf(g.Attrs).onlyIf) > 0
 	canBeUndone := hasUndo(g) || captures(g) || IsHandler(g)
 	switch {
@@ -53,7 +52,7 @@ func caveatOf(w *port.World, g *scrolls.Glyph) string {
 		return "only if needed"
 	case canBeUndone:
 		return ""
-	case checkpoint.IsWanted(w, g):
+	case hasCheckpoint(ctx, w, g):
 		return undoneWithData
 	case !isRollback:
 		return "cannot be undone"

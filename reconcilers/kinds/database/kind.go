@@ -108,6 +108,11 @@ var UserKind = port.Kind{
 				Doc: "The password, or the server's hash of it. " +
 					"Without one, a new user can log in only from the local account of the same name, and an existing user keeps its password.",
 			},
+			{
+				Name: "default_password", Type: cty.Bool, Default: "`false`",
+				Doc: "For a module with the input `password`: whether nobody has asked for this password. golem then refuses to replace " +
+					"the password of an existing user.",
+			},
 			{Name: "host", Type: cty.String, Default: "`localhost`", Doc: "MariaDB only: where the user connects from, like `10.0.0.%`."},
 			portAttr,
 			{Name: "grants", Type: cty.Map(cty.String), Doc: "`read`, `write` or `all`, by database. A grant also covers tables that are created later."},
@@ -134,11 +139,14 @@ type userArguments struct {
 	grants      map[string]string // "read", "write" or "all", by database; never nil
 	memberOf    []string          // sorted, and without duplicates
 	requireTLS  bool
+
+	isDefaultPassword bool
 }
 
 func userArgumentsOf(a scrolls.Attrs) userArguments {
 	args := userArguments{grants: map[string]string{}, memberOf: lists.Union(port.Strings(a, "member_of")), requireTLS: a["require_tls"] == true}
 	args.password, args.hasPassword = a["password"].(string)
+	args.isDefaultPassword = a["default_password"] == true
 	for database, level := range port.Object(a, "grants") {
 		args.grants[database], _ = level.(string)
 	}
@@ -261,7 +269,7 @@ func checkRoles(p *port.Problems, engine, user string, roles []string) {
 
 // canonical drops arguments with default values, so that spelling out a default does not count as a change.
 func canonical(a scrolls.Attrs) scrolls.Attrs {
-	c := port.Without(a)
+	c := port.Without(a, "default_password")
 	maps.DeleteFunc(c, func(name string, value any) bool {
 		switch name {
 		case "engine":

@@ -184,7 +184,8 @@ func (users) Want(ctx context.Context, w *port.World, v userView) (userTarget, e
 	} else if !v.Now.Login {
 		to.Opened = true
 	}
-	switch isRestored, err := isRestoredUser(w, v); {
+	isRestored, err := isRestoredUser(w, v)
+	switch {
 	case err != nil:
 		return t, err
 	case v.Now.Closed:
@@ -211,7 +212,7 @@ func (users) Want(ctx context.Context, w *port.World, v userView) (userTarget, e
 		t.Warnings = expiryWarnings(s.user(p.At), to)
 	}
 	t.To, t.Reason = to, describeUserChange(v.Now, to)
-	if err := requireRoles(w, s, v.Glyph, &t); err != nil {
+	if err := cmp.Or(requireRoles(w, s, v.Glyph, &t), refuseReset(w, v, &t, isRestored)); err != nil {
 		return t, err
 	}
 	if len(v.Now.Gaps) > 0 { // an earlier step on the same database completes the grants of all its users

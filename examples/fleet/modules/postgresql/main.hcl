@@ -23,8 +23,9 @@ locals {
   check    = "/usr/local/sbin/golem-postgresql-check"
 
   is_given     = nonsensitive(var.given_password != null)
-  has_password = local.is_given || var.password
-  password     = local.is_given ? var.given_password : var.password ? data.secret.password.value : null
+  has_password = local.is_given || var.password != false
+  password     = local.is_given ? var.given_password : local.has_password ? data.secret.password.value : null
+  is_unasked   = !local.is_given && var.password == null ? true : null
   url_password = local.is_given ? replace(urlencode(coalesce(var.given_password, "-")), "+", "%20") : data.secret.password.value
 
   # A cluster that the package is yet to create has Debian's defaults.
@@ -47,6 +48,12 @@ locals {
 
   # Somebody may have dropped the database.
   reopen = "SELECT format('GRANT CONNECT ON DATABASE %I TO PUBLIC', datname) FROM pg_database WHERE datname = '${var.name}' \\gexec"
+
+  # Other users may rely on a database that is in use. The tables of extensions are no sign of that.
+  count_tables = join(" ", [
+    "SELECT count(*) FROM pg_class c WHERE relkind IN ('r', 'p', 'f', 'v', 'm') AND oid >= 16384",
+    "AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e')",
+  ])
 
   # A reload does not say that it skipped a setting.
   settings_hold = <<-EOT
@@ -85,6 +92,8 @@ file "settings" {
   when     = length(each.value) > 0
   path     = each.key
   content  = join("", [for key, value in each.value : "${key} = '${replace(replace(value, "\\", "\\\\"), "'", "''")}'\n"])
+  group    = issensitive(jsonencode(each.value)) ? "postgres" : null
+  mode     = issensitive(jsonencode(each.value)) ? "0640" : null
   validate = ["/usr/lib/postgresql/${local.version}/bin/postgres", "-C", "work_mem", "-D", "/", "--config-file=%s"]
 }
 
@@ -111,8 +120,9 @@ service "postgresql" {
 }
 
 database_user "owner" {
-  name     = var.name
-  password = local.password
+  name             = var.name
+  password         = local.password
+  default_password = local.is_unasked
 }
 
 database "database" {
@@ -125,13 +135,14 @@ database "database" {
 command "private" {
   description = "close the database ${var.name} to other users"
 
-  when   = var.private
+  when   = var.private != false
   name   = "private-database-${var.name}"
   global = true
   user   = "postgres"
   run    = ["psql", "-Xc", "REVOKE CONNECT ON DATABASE \"${var.name}\" FROM PUBLIC"]
   undo   = ["sh", "-c", "echo \"$0\" | psql -X -v ON_ERROR_STOP=1", local.reopen]
   unless = ["sh", "-c", "psql -XAtc \"$0\" | grep -qx f", "SELECT has_database_privilege('public', '${var.name}', 'CONNECT')"]
+  onlyif = var.private == true ? null : ["sh", "-c", "psql -XAtc \"$0\" --dbname \"$1\" | grep -qx 0", local.count_tables, var.name]
 }
 
 # The scripts need a golem that lasts. /proc/self/exe is the golem that applies this scroll.

@@ -40,10 +40,9 @@ variable "extensions" {
 }
 
 variable "password" {
-  description = "Whether the user gets a generated password. Without, an existing user keeps its own, and a new one logs in from the local account of its name."
+  description = "Whether the user gets a generated password. Without, it keeps its own, or logs in from the local account of its name. By default true, unless it has one."
   type        = bool
-  default     = true
-  nullable    = false
+  default     = null
 }
 
 variable "password_version" {
@@ -78,10 +77,9 @@ variable "clients" {
 }
 
 variable "private" {
-  description = "Whether only the owner, superusers and users with a grant may connect. Otherwise any user of the server can list the tables."
+  description = "Whether only the owner, superusers and users with a grant may connect. By default, golem closes a database that has no tables yet."
   type        = bool
-  default     = false
-  nullable    = false
+  default     = null
 }
 
 variable "settings" {
