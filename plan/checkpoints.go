@@ -60,49 +60,24 @@ func (pl *planner) listCheckpoint(leaf string, t *port.Turn) error {
 	}
 	unknown, isUnknown := errors.AsType[*port.AttrError](err)
 	switch {
-	case room.IsLacking(err) && !mayMigrate && pl.runsForUpdate(t.Set[0]):
-		pl.refused = append(pl.refused, newRefusal(pl.Scroll, pl.plan.secrets, t.Set[0], pl.lackOfCheckpoint(leaf, t.Set[0], err)))
-	case room.IsLacking(err) && !mayMigrate: // if the command runs, its checkpoint fails before anything migrates
 	case room.IsLacking(err):
-		t.Harms = append(t.Harms, pl.lackOfCheckpoint(leaf, t.Set[0], err))
+		t.Harms = append(t.Harms, lackOfCheckpoint(t.Set[0], err))
 	case isFound && isUnknown:
-		t.Harms = append(t.Harms, pl.lackOfCheckpoint(leaf, t.Set[0], unknown.Err))
+		t.Harms = append(t.Harms, lackOfCheckpoint(t.Set[0], unknown.Err))
 	default:
 		return err
 	}
 	return nil
 }
 
-// runsForUpdate reports whether a trigger certainly runs a command, because the run creates or changes another glyph.
-func (pl *planner) runsForUpdate(g *scrolls.Glyph) bool {
-	var causes []scrolls.Key
-	for _, d := range pl.plan.Due {
-		if d.Glyph.Key == g.Key && d.runsCommand() && g.Attrs["onlyif"] == nil {
-			causes = append(causes, d.Because...)
-		}
-	}
-	updatesCause := func(t *port.Turn) bool {
-		return slices.ContainsFunc(t.Set, func(other *scrolls.Glyph) bool {
-			return slices.Contains(causes, other.Key) && createsOrChanges(t, other)
-		})
-	}
-	for _, leaf := range pl.plan.Leaves {
-		if slices.ContainsFunc(leaf.Turns, updatesCause) {
-			return true
-		}
-	}
-	return false
-}
-
 // lackOfCheckpoint returns the harm of an update whose data golem cannot copy.
-func (pl *planner) lackOfCheckpoint(leaf string, g *scrolls.Glyph, cause error) port.Harm {
+func lackOfCheckpoint(g *scrolls.Glyph, cause error) port.Harm {
 	h := port.Harm{
 		Argument: checkpoint.Argument, What: "the update may migrate data, and golem cannot take a checkpoint: " + cause.Error(),
-		Cures: []string{checkpoint.OptOut + " # update without a way back"},
+		Cures: []string{checkpoint.OptOut + " # update without a way back"}, ComesWithRun: true,
 	}
-	isInModule := slices.ContainsFunc(pl.Scroll.Leaves, func(l *scrolls.Leaf) bool { return l.Path == leaf && l.InModule })
-	if isInModule && checkpoint.IsWritten(g) { // the module passes its input on
-		h.Where = "in the block that uses the module"
+	if checkpoint.IsWritten(g) { // a module passes its input on
+		h.Where = port.InModuleBlock
 	}
 	return h
 }

@@ -83,7 +83,6 @@ type planner struct {
 	warnedAttrs map[string]bool // key and argument pairs that already have a warning about an exposed secret
 
 	problems problems
-	refused  []error // the refusals that do not depend on a change of their own glyphs
 }
 
 // Make computes a plan. Glyphs that cannot be applied on this host are reported as diagnostics in the error, and those

@@ -19,7 +19,7 @@ type Harm struct {
 	Where string
 	// Left is set if the host has the harm already. It replaces What in golem status, for a glyph that the run does not change.
 	Left string
-	// ComesWithRun is set for a command that does the harm only when it runs. The plan then also refuses a run that the change of
+	// ComesWithRun is set for a command or an update that does the harm only when it runs. The plan then also refuses a run that the change of
 	// another glyph triggers, and no edit that runs nothing.
 	ComesWithRun bool
 }

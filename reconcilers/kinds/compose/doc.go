@@ -27,7 +27,7 @@
 //   - forward.go and forward_files.go apply a change again if its earlier image does not come up in the undo.
 //   - trigger.go handles files that change later in the run.
 //   - boot.go starts services with the host, backup.go names their data, and health.go checks them for `golem status`.
-//   - databases.go warns of a database that no backup stops.
+//   - backup_stop.go tells the plan that backups stop a database.
 //   - checkpoint.go decides when to copy the data, which a dataFinder (data.go) locates, also in anonymous volumes
 //     (anonymous.go). find_data.go finds the databases if the glyph names no data.
 //   - hold.go keeps containers stopped while that data moves. traits.go claims the project's files.

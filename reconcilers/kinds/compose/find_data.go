@@ -26,7 +26,7 @@ func (c dataChoice) isEmpty() bool { return len(c.list)+len(c.anonymous) == 0 }
 var (
 	databaseTarget = pattern.Of(`^/(var/lib/(postgresql|mysql|mariadb|clickhouse|influxdb2?)|data/db|bitnami/(postgresql|mariadb|mysql|mongodb))(/|$)`)
 	// redisImage matches the servers that may have no file in /data until they stop.
-	redisImage = pattern.Of(`(^|/)(redis|valkey)([:@]|$)`)
+	redisImage = pattern.Of(`(^|/)(redis|valkey|keydb)([:@]|$)`)
 	// serverFile matches the names by which database servers mark their directories.
 	serverFile   = pattern.Of(`^(PG_VERSION|ibdata1|WiredTiger|dump\.rdb|appendonly\.aof|appendonlydir)$`)
 	databaseFile = pattern.Of(`\.(db|sqlite3?)$`)

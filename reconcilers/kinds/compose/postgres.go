@@ -138,3 +138,28 @@ func (t *turn) imageFor(name, major string) string {
 	}
 	return repository + ":" + major
 }
+
+// findFiles returns the outermost files with some names, at most two directories below a mount's top. It passes over the
+// subdirectories of a large directory, like one of uploads.
+func (c client) findFiles(top string, wanted ...string) (found []string) {
+	const depth, maxEntries = 3, 16
+	if top == "" {
+		return nil
+	}
+	dirs := []string{realPath(c.w, top)}
+	for range depth {
+		var below []string
+		for _, dir := range dirs {
+			names, _ := c.w.Host.ReadDir(dir) // a file or an unreadable directory has no names
+			if at := slices.IndexFunc(names, func(name string) bool { return slices.Contains(wanted, name) }); at >= 0 {
+				found = append(found, path.Join(dir, names[at]))
+			} else if len(names) <= maxEntries {
+				for _, name := range names {
+					below = append(below, path.Join(dir, name))
+				}
+			}
+		}
+		dirs = below
+	}
+	return found
+}

@@ -1,0 +1,41 @@
+package compose
+
+import (
+	"slices"
+
+	"golem/internal/pattern"
+	"golem/reconcilers/data/pending"
+	"golem/scrolls"
+)
+
+const stopArgument = "stop_for_backup"
+
+// ForbidsStop reports whether a project's arguments say that no backup may stop its databases.
+func ForbidsStop(a scrolls.Attrs) bool { return a[stopArgument] == false }
+
+// databaseImage matches the usual images of the servers in pending.DatabaseFiles, each of which has a VOLUME for its data.
+var databaseImage = pattern.Of(`(^|/)(postgres|postgresql|postgis|pgvector|timescaledb|mariadb|mysql|mongo|mongodb)([:@]|$)`)
+
+// describeBackupStop tells the plan of a change that each backup will stop some services unasked.
+func (t *turn) describeBackupStop() string {
+	if t.glyph == nil || t.glyph.Attrs[stopArgument] != nil || len(t.services()) == 0 || !pending.IsSetUp(t.w) {
+		return ""
+	}
+	images := map[string]string{}
+	for name, s := range t.To.Services {
+		images[name] = s.Image
+	}
+	if t.Deferred != nil {
+		for name, s := range t.outline(t.To.invocation).Services {
+			images[name] = s.Image
+		}
+	}
+	isDatabaseDir := func(m mount) bool { return m.IsWritable && databaseTarget().MatchString(m.Target) }
+	for name, image := range images {
+		mountsDatabase := t.model != nil && slices.ContainsFunc(t.model.mountsOf(name), isDatabaseDir)
+		if mountsDatabase || databaseImage().MatchString(image) || redisImage().MatchString(image) {
+			return "each backup stops its databases for a moment"
+		}
+	}
+	return ""
+}
