@@ -6,6 +6,7 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -107,7 +108,7 @@ func (r releasedAnswer) compare(t *testing.T, output string) {
 	command := "golem " + strings.Join(r.Args, " ")
 	switch {
 	case slices.Contains(r.Args, "--json") || slices.Contains(r.Args, "export"):
-		if lost := lostFields("", documents(t, command, advisePath(hideProtectedLine(r.Output))), documents(t, command, output)); len(lost) > 0 {
+		if lost := lostFields("", documents(t, command, advisePath(hideProtectedLine(dropSecretWarning(r.Output)))), documents(t, command, output)); len(lost) > 0 {
 			t.Errorf("%s: it is not what it was when it was released:\n%s", command, strings.Join(lost[:min(len(lost), 20)], "\n"))
 		}
 	case r.Args[0] == "kept" && output != r.Output:
@@ -119,6 +120,11 @@ func (r releasedAnswer) compare(t *testing.T, output string) {
 func hideProtectedLine(answer string) string {
 	return strings.ReplaceAll(answer, `found, without an end\n\\ No newline at end of file\n`, `(1 line is hidden; --show-sensitive shows it)\n`)
 }
+
+var secretWarning = regexp.MustCompile(`"warnings": ?\[\s*\{[^}]*is sensitive, but every user[^}]*\}\s*\],`)
+
+// dropSecretWarning corrects a released answer. A refusal has replaced that warning, as closeOpenSecret shows.
+func dropSecretWarning(answer string) string { return secretWarning.ReplaceAllString(answer, "") }
 
 // advisePath corrects a released answer. The advice under not_in_effect names a file by its path, and no longer by a key.
 func advisePath(answer string) string {

@@ -119,16 +119,22 @@ func (b *builder) newMode() int {
 	return usual
 }
 
-// beforeRolledBackSteps returns a private file as it was in the target of a rollback, unless a glyph had its mode.
-func (b *builder) beforeRolledBackSteps() (was host.Node) {
+// beforeRolledBackSteps returns a private file as it was in the target of a rollback, unless a glyph had its mode. A mode that
+// somebody has set by hand since then stays.
+func (b *builder) beforeRolledBackSteps() host.Node {
 	steps := b.w.StepsSince(port.PathSort, b.Resource)
 	if len(steps) == 0 || slices.ContainsFunc(glyphsIn(steps[0].Before), hasMode) {
 		return host.Nothing()
 	}
-	if json.Unmarshal(steps[0].Inverse, &was) != nil || was.Type != host.File {
-		return leftAt(steps[0].Before)
+	for _, step := range slices.Backward(steps) {
+		var found host.Node
+		left := leftAt(step.Before)
+		bothAreFiles := json.Unmarshal(step.Inverse, &found) == nil && found.Type == host.File && left.Type == host.File
+		if bothAreFiles && found.Mode != left.Mode {
+			return found
+		}
 	}
-	return was
+	return leftAt(steps[0].Before)
 }
 
 // modeFollowsGlyphs reports whether golem has created the file, and the mode is still the usual one of its glyphs. A private file

@@ -82,9 +82,10 @@ func (r *redactor) writesOnlyOwnText() bool {
 	return isCreatedByEdits || (r.want.writesInitial && !copiesPrivateFile(r.part.Glyph))
 }
 
-// hasClosedSource reports whether the file's content is, or was, a copy of a file that others may not read.
+// hasClosedSource reports whether the file's content is, or was, a copy of a file that others may not read, and that the plan
+// must not show.
 func (r *redactor) hasClosedSource() bool {
-	return slices.ContainsFunc([]*state.Layer{r.recorded.base, r.base, r.recorded.part, r.part}, func(l *state.Layer) bool {
+	return !r.w.Host.Shows.Protected && slices.ContainsFunc([]*state.Layer{r.recorded.base, r.base, r.recorded.part, r.part}, func(l *state.Layer) bool {
 		return l != nil && port.Object(l.Glyph.Attrs, "source")[scrolls.SourceIsClosed] == true
 	})
 }
