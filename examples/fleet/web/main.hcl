@@ -19,7 +19,6 @@ scroll "base" {
 scroll "settings" {
   file "/etc/shop/database.env" {
     content = "DATABASE_URL=postgresql://shop:${urlencode(var.db_password)}@db1.internal/shop\n"
-    mode    = "0600"
   }
 }
 
