@@ -22,7 +22,7 @@ const scratchCalls = "os.Remove os.RemoveAll os.WriteFile os.Create O_WRONLY O_T
 var pastTheDoor = []struct{ where, names, why string }{
 	{"host/*.go host/replace host/linux", strings.Join(destroys, " "), "the door and its tools"},
 
-	{"kit/fetch adopt/scan_shipped.go kinds/container/create.go kinds/archive/enact.go kinds/database/purge.go kinds/apt system/aptget", scratchCalls, "golem's scratch files"},
+	{"kit/fetch adopt/scan_shipped.go kinds/container/create.go kinds/archive/enact.go kinds/database/purge.go kinds/database/mariadb_floats.go kinds/apt system/aptget", scratchCalls, "golem's scratch files"},
 	{"kinds/dnf/enact.go system/libdnf system/rpm/reasons.go", "os.RemoveAll os.Create", "scratch copies of RPMs and of dnf's history"},
 	{"kinds/compose/stage.go", scratchCalls, "a private copy of files, for compose to read"},
 	{"system/confine", "os.RemoveAll os.WriteFile", "scripts in golem's scratch directory, and a file in a private, empty /run"},

@@ -42,6 +42,7 @@ var pastTheHost = map[string]string{
 	"host/selinux/label.go":     "only a change sets labels",
 	"host/selinux/policy.go":    "only a change sets labels, or moves sshd to another port",
 	"system/room/memory.go":     "only golem restic verify watches the memory",
+	"system/nginx/htaccess.go":  "only a command of the module site reads these files, and a plan with a guard is not cached",
 	"port/restores.go":          "only a run watches for restores",
 	"port/store.go":             "it stores a source file for a change",
 	"kit/programs/programs.go":  "it looks for the programs that a change needs",

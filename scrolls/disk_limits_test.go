@@ -16,6 +16,7 @@ func TestHashingALargeFileDoesNotCountAgainstTheCPULimit(t *testing.T) {
 		t.Fatal(err)
 	}
 	e := newEvaluator(&Options{limits: loadLimits{maxValue, maxDeclared, maxMemory, 200 * time.Millisecond}}, nil)
+	e.module = &scope{dir: filepath.Dir(path)}
 	err := e.budget.runWithLimits(func() error {
 		_, err := e.queryDisk(diskHash, path, "")
 		return err

@@ -10,10 +10,10 @@ import (
 	"github.com/zclconf/go-cty/cty/gocty"
 )
 
-// metaArguments are the arguments that every kind of glyph accepts.
-var metaArguments = []string{"for_each", "when", "on_undeclare", "protect", "moved_from", "refuse"}
+// metaArguments are the arguments that every kind of glyph accepts. Messages leave out refuse, which is for modules.
+var metaArguments = []string{"for_each", "when", "on_undeclare", "protect", "moved_from"}
 
-// readMetaArgument reads attr into g if it is one of the metaArguments, and reports whether it was.
+// readMetaArgument reads attr into g if it is refuse or one of the metaArguments, and reports whether it was.
 func (r *glyphReader) readMetaArgument(g *Glyph, kind *kindInfo, attr *hclsyntax.Attribute, ctx *hcl.EvalContext) bool {
 	if kind.isData {
 		return false

@@ -180,6 +180,7 @@ func TestAThousandLightLeavesStayLinear(t *testing.T) {
 	liveHeap := func() int {
 		var stats runtime.MemStats
 		runtime.GC()
+		runtime.GC() // the pools of earlier tests outlast one collection
 		runtime.ReadMemStats(&stats)
 		return int(stats.HeapAlloc + stats.StackInuse)
 	}

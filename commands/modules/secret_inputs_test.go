@@ -36,7 +36,7 @@ var requiredInputs = map[string]map[string]string{
 	"app":         {"name": `"shop"`, "repository": `"/srv/git"`, "command": `["/bin/true"]`, "port": "3000"},
 	"python-app":  {"name": `"shop"`, "repository": `"/srv/git"`, "command": `["/bin/true"]`, "port": "3000"},
 	"certificate": {"domains": `["a.test"]`},
-	"site":        {"domains": `["a.test"]`, "root": `"/srv/www"`},
+	"site":        {"domains": `["a.test"]`, "root": `"/srv/www"`, "trusted_proxies": `["127.0.0.1"]`},
 	"compose":     {"project": `"shop"`, "compose": `"services: {}"`},
 	"mariadb":     {"name": `"shop"`},
 	"postgresql":  {"name": `"shop"`, "server_version": "17"},

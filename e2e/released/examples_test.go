@@ -66,7 +66,8 @@ cp -r app /srv/repo/shop; cd /srv/repo/shop; git init -q; git add .; git -c user
 }
 
 // TestAnUpgradeAloneChangesNoHostOfAnExample has each released golem apply each of its own examples. Today's golem then
-// changes nothing, and all processes stay. It draws three examples of each release; with GOLEM_SOAK=1 it takes all.
+// changes nothing, and all processes stay. No refusal stops an undo of the newest release. The test draws three
+// examples of each release; with GOLEM_SOAK=1 it takes all.
 func TestAnUpgradeAloneChangesNoHostOfAnExample(t *testing.T) {
 	machine.NeedReleased(t)
 	t.Parallel()
@@ -133,6 +134,19 @@ func upgradeExample(t *testing.T, commit, examples, name string, needs exampleNe
 	if now := processes(m); now != before {
 		t.Errorf("the processes were\n%s\nand are\n%s", before, now)
 	}
+	if commit == withUpgradesAndModules[len(withUpgradesAndModules)-1] {
+		wantNoRefusalOfAnUndo(m, args)
+	}
+}
+
+// wantNoRefusalOfAnUndo destroys a scroll, and rolls that back, which creates each of its glyphs anew.
+func wantNoRefusalOfAnUndo(m *machine.Machine, args []string) {
+	m.T.Helper()
+	m.Golem(0, "validate", args[0])
+	for _, command := range []string{"destroy", "rollback"} {
+		m.Golem(0, append([]string{command, "--auto-approve"}, args...)...)
+	}
+	m.Golem(0, append([]string{"plan", "--detailed-exitcode"}, args...)...)
 }
 
 // renewCopyOfGolem applies the only change that a new golem makes by itself: it replaces the older golem that makes the dumps.

@@ -121,7 +121,7 @@ func hideProtectedLine(answer string) string {
 	return strings.ReplaceAll(answer, `found, without an end\n\\ No newline at end of file\n`, `(1 line is hidden; --show-sensitive shows it)\n`)
 }
 
-var secretWarning = regexp.MustCompile(`"warnings": ?\[\s*\{[^}]*is sensitive, but every user[^}]*\}\s*\],`)
+var secretWarning = regexp.MustCompile(`,\s*"warnings": ?\[\s*\{[^}]*is sensitive, but every user[^}]*\}\s*\]`)
 
 // dropSecretWarning corrects a released answer. A refusal has replaced that warning, as closeOpenSecret shows.
 func dropSecretWarning(answer string) string { return secretWarning.ReplaceAllString(answer, "") }
