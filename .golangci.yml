@@ -39,6 +39,8 @@ linters:
         - golang.org/x/sys/unix.Close
         - os.Remove
         - os.RemoveAll
+    misspell:
+      ignore-rules: [konfiguration] # in the tests of German logs
     staticcheck:
       checks: ["all", "-ST1000", "-ST1003", "-ST1020", "-QF1001", "-QF1008"] # naming and layout as the style says
     depguard:

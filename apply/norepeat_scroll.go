@@ -178,7 +178,7 @@ func repeatsUndoneVersion(j revisions.HistoryReader, scroll *scrolls.Scroll, dig
 // dependencies as it did before the rollback. This keeps an unrelated commit from applying them again. The lineage's
 // revisions are passed in two slices, split so that since[0] is the rollback.
 func uncorrectedLeaves(j revisions.HistoryReader, scroll *scrolls.Scroll, earlier, since []*state.Revision) ([]string, error) {
-	revs := revisions.List{j, earlier}
+	revs := revisions.List{HistoryReader: j, All: earlier}
 	runs, err := revs.UndoableRuns(1, revisions.Selection{})
 	release := cmp.Or(revisions.ChooseRollback([]*revisions.PastRuns{{Undoable: runs}}, nil).Release...)
 	if err != nil || release == nil {

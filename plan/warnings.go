@@ -183,7 +183,7 @@ func (pl *planner) warnOfPrivateValue(w Warning, where string) {
 	if id := w.Key + "\x00" + w.Argument; !pl.warnedAttrs[id] {
 		pl.warnedAttrs[id] = true
 		w.Message = fmt.Sprintf(
-			"%q comes from a file that not everybody may read, but %s. Write sensitive = true in the data block, or false if it is no secret.", w.Argument, where)
+			"%q comes from a file that not everybody may read, but %s. Wrap the value in sensitive(), or in nonsensitive() if it is no secret.", w.Argument, where)
 		pl.plan.Warnings = append(pl.plan.Warnings, w)
 	}
 }

@@ -71,7 +71,7 @@ func migratedData(ctx context.Context, w *port.World, g *scrolls.Glyph) (port.Da
 			set.Items = append(set.Items, port.DataItem{Name: file, Path: file})
 		}
 	}
-	set.FoundNothing = len(set.Items) == 0
+	set.FoundNothing = len(set.Items) == 0 && len(s.dirs)+len(s.envFiles) > 0
 	return set, nil
 }
 
