@@ -26,6 +26,8 @@ type Break struct {
 	Name     string `json:"name"`
 	Revision int    `json:"revision"`
 	Hint     string `json:"hint"` // the ways on
+	// IsNewest is true if that run is the newest revision of the scroll that the present run applies.
+	IsNewest bool `json:"newest,omitempty"`
 }
 
 // Text describes the break in one line.
@@ -175,7 +177,7 @@ func (r *breakReview) add(lineage string, run breakingRun, f checks.Failure) {
 		correction, rollback = "mend the host", "golem rollback --upgrade"
 	}
 	hint := fmt.Sprintf("%s; or roll back: %s; or, if this is meant, add %q to ignore_checks in the policy", correction, rollback, f.Pattern())
-	r.broken = append(r.broken, Break{f, lineage, run.Revision, hint})
+	r.broken = append(r.broken, Break{Failure: f, Name: lineage, Revision: run.Revision, Hint: hint})
 }
 
 // reportBreaks adds the remembered checks that still fail to the report, and forgets the others. Those checks fail an
@@ -216,6 +218,9 @@ func (e *engine) reportBreaks(ctx context.Context) error {
 		r.isOnlyStillBroken, r.Outcome = r.Outcome == Settled, outcomePartial
 	}
 	r.Broken = review.broken
+	for i, b := range r.Broken {
+		r.Broken[i].IsNewest = b.Name == e.Lineage && b.Revision == e.plan.Revision
+	}
 	return err
 }
 
@@ -257,4 +262,11 @@ func (r *Report) BrokenText(out *plan.Printer) string {
 		}
 	}
 	return b.String()
+}
+
+// RepeatsNewestBreak reports whether such an apply fails for the newest revision, so that a rollback may follow it.
+func (r *Report) RepeatsNewestBreak() bool { return r.isOnlyStillBroken && hasNewestBreak(r.Broken) }
+
+func hasNewestBreak(all []Break) bool {
+	return slices.ContainsFunc(all, func(b Break) bool { return b.IsNewest })
 }

@@ -49,6 +49,8 @@ type HostRun struct {
 	Undone bool `json:"-"`
 	// StillBroken is true if a run without changes fails only for the checks that earlier runs broke.
 	StillBroken bool `json:"still_broken,omitempty"`
+	// RepeatsNewestBreak is true if the scroll's newest revision is one of those runs.
+	RepeatsNewestBreak bool `json:"repeats_newest_break,omitempty"`
 }
 
 // A HostFailure is one reason why a run on a host did not succeed.
@@ -185,6 +187,7 @@ func (run *HostRun) addBrokenChecks(last jsonMessage) {
 		return
 	}
 	run.StillBroken = len(run.Failures) == 0 && len(last.Broken) > 0 && run.Changes == 0
+	run.RepeatsNewestBreak = run.StillBroken && hasNewestBreak(last.Broken)
 	for _, b := range last.Broken {
 		run.Failures = append(run.Failures, HostFailure{Cause: b.Text(), Hint: b.Hint})
 	}

@@ -227,7 +227,7 @@ func TestAServiceThatScrollsShareReloadsOnceInARecoveryAndInADestroy(t *testing.
 	second := applytest.Once(applytest.FileGlyph("/etc/site", "new"), applytest.Service("web.service", "reload_on", []any{"file:/etc/site"}))
 	applytest.Dies(func() {
 		_, err := h.ApplyWith(second, "second", func(op, _ string) error {
-			if reloads > 0 {
+			if reloads > 0 && op != "journal checkpoint" { // closing the journal releases its lock, as a kill would
 				panic(applytest.Death{At: op})
 			}
 			return nil

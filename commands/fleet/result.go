@@ -93,6 +93,13 @@ func (t *target) isOnlyStillBroken() bool {
 	return o.Run.StillBroken && len(o.Faults) == 0
 }
 
+// RepeatsNewestBreak reports whether the finished Apply fails only for checks that the newest revisions broke.
+func (f *Fleet) RepeatsNewestBreak() bool {
+	repeats := func(t *target) bool { return t.isOnlyStillBroken() && t.lastOutcome().Run.RepeatsNewestBreak }
+	failsOtherwise := func(t *target) bool { return t.hasFailed() && !repeats(t) }
+	return slices.ContainsFunc(f.targets, repeats) && !slices.ContainsFunc(f.targets, failsOtherwise)
+}
+
 // isOnlyBlocked reports whether the host's only failure is that --no-repeat skipped previously rolled-back leaves.
 func (t *target) isOnlyBlocked() bool {
 	o := t.lastOutcome()

@@ -34,22 +34,22 @@ func (r *runner) noteLocalApply(runErr error) {
 	}
 }
 
-// hasRevision reports whether the run has left a revision, or its recovery will.
+// hasRevision reports whether the run has left a revision, or its recovery will, or whether it fails for the newest one.
 func (r *runner) hasRevision(runErr error) bool {
 	if r.report == nil {
 		return false
 	}
 	awaitsRecovery := errors.As(runErr, new(*apply.TouchedError)) && r.report.Ran()
-	return awaitsRecovery || (r.report.Plan != nil && r.report.Revision > r.report.Plan.Revision)
+	return awaitsRecovery || r.report.RepeatsNewestBreak() || (r.report.Plan != nil && r.report.Revision > r.report.Plan.Revision)
 }
 
 // noteRemoteApply records whether an apply with --on failed. f is nil if the apply ended before it knew its hosts.
 func noteRemoteApply(env *command.Env, f *fleet.Fleet, runErr error) {
-	call := newCall(env)
+	call, hasFailed := newCall(env), runErr != nil
 	if f != nil {
-		call = f.DescribeApply(call)
+		call, hasFailed = f.DescribeApply(call), hasFailed && !f.RepeatsNewestBreak()
 	}
-	if err := notes.OfUser().RecordApply(call, runErr != nil, command.Now()); err != nil {
+	if err := notes.OfUser().RecordApply(call, hasFailed, command.Now()); err != nil {
 		env.UI.PrintError(phrases.WrapWithHint(fmt.Errorf("note this apply for golem rollback: %w", err),
 			"set XDG_STATE_HOME to a directory that you can write, or roll back with --commit"))
 	}

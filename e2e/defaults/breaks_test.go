@@ -59,6 +59,10 @@ func testRememberedBreak(t *testing.T, m *machine.Machine) {
 	declare("", "/srv/www", "1")
 	m.Apply()
 	declare("", "/srv/ww", "2")
+	m.ApplyFails(3)
+	m.ApplyFails(3)
+	m.Golem(0, "rollback", "--auto-approve", machine.Site)
+	wantAnswer(m, 8080, "after the rollback")
 	harness.Says(t, m.ApplyFails(3), "The host is worse")
 	ways := []string{"broke scroll web, leaf probe: check http", "correct the scroll", "golem rollback --name web --to", `"check:probe"`}
 	for range 2 { // the second run would use a cached plan
@@ -73,6 +77,9 @@ func testRememberedBreak(t *testing.T, m *machine.Machine) {
 		t.Errorf("a run that breaks nothing says:\n%s", said)
 	}
 	m.Golem(3, "status")
+	m.ApplyFails(3)
+	harness.Says(t, m.Golem(0, "rollback", "--auto-approve", machine.Site).Stdout, "left nothing to roll back") // the newest release is good
+	m.Holds("/etc/motd", "3")
 	m.Must("ln", "-s", "www", "/srv/ww") // a correction by hand
 	m.Golem(0, "status")
 	m.Must("rm", "/srv/ww")
