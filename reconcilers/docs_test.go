@@ -46,7 +46,7 @@ func TestNoPageDescribesAnUnknownKind(t *testing.T) {
 	for _, file := range files {
 		name := strings.TrimSuffix(filepath.Base(file), ".md")
 		if port.KindOf(name) == nil {
-			t.Errorf("%s: there is no kind %q", file, name)
+			t.Errorf("%s: there is no kind %q. Add its Type to reconcilers/list.go, or delete the page", file, name)
 		}
 	}
 }
@@ -103,7 +103,7 @@ func kindPage(t *testing.T, k *port.Kind) string {
 	t.Helper()
 	written, err := os.ReadFile(pageSource(k))
 	if err != nil {
-		t.Fatal(err)
+		t.Fatalf("%v. Write an example of the kind there, in a block of hcl", err)
 	}
 	example, more, _ := strings.Cut(string(written), "\n## ")
 	summary, rest, _ := strings.Cut(k.Doc, ". ")

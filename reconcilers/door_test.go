@@ -120,7 +120,7 @@ func TestNoCodeDeletesOrOverwritesFilesWithoutABackup(t *testing.T) {
 				}
 			}
 			if !allowed {
-				t.Errorf("%s uses %s, which goes round the door", file, name)
+				t.Errorf("%s uses %s, which saves nothing first. Use replace.Batch, or add the file to pastTheDoor with the reason", file, name)
 			}
 		}
 	}

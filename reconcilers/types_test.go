@@ -19,6 +19,10 @@ func missingParts(t *port.ResourceType) (messages []string) {
 		return messages
 	}
 	for _, kind := range t.Kinds {
+		if kind.Identity == nil && kind.Kind.Shape == nil {
+			messages = append(messages, fmt.Sprintf("the kind %q has no key. In its kind.go, write:\n\t%s", kind.Name,
+				`Identity: func(a scrolls.Attrs) []string { return []string{argumentsOf(a).name} },`))
+		}
 		if kind.Triggers != nil && kind.Form == nil && (t.Triggers.Fire == nil || t.Triggers.Foretell == nil) {
 			lacks("has triggers, and cannot fire them", "Triggers: port.Triggers{Foretell: r.Foretell, Fire: r.Fire},")
 		}

@@ -79,7 +79,7 @@ func (p golemPackage) own(imports []string) []string {
 
 // golemPackages are the packages of the module, but for the programs that lie in the tests' data.
 var golemPackages = sync.OnceValues(func() (all []golemPackage, err error) {
-	cmd := exec.Command("go", "list", "-json=ImportPath,Dir,GoFiles,Imports,TestImports,XTestImports", "./...")
+	cmd := exec.Command("go", "list", "-e", "-json=ImportPath,Dir,GoFiles,Imports,TestImports,XTestImports", "./...") // -e: also with a cycle
 	cmd.Dir = "../.."
 	out, err := cmd.Output()
 	for d := json.NewDecoder(bytes.NewReader(out)); err == nil && d.More(); {

@@ -1,5 +1,5 @@
 // Package replace replaces paths safely: a crash leaves the old or the new state, and never half a file.
-// (The kind "swap" is in package mounts.)
+// (The kind "swap" is in kinds/mount.)
 //
 // A new object is created next to the path under a temporary name, with all its content and metadata. It is synced,
 // renamed into place, and synced again with its directory. If the old object differs from the one that the plan saw, it

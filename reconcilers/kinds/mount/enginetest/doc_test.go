@@ -1,3 +1,3 @@
-// Package enginetest has the tests of package mounts that run the engine. Beside the tests inside that package, they would
+// Package enginetest has the tests of package mount that run the engine. Beside the tests inside that package, they would
 // make go test compile the engine again.
 package enginetest
