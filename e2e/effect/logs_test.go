@@ -169,6 +169,7 @@ func testCause(t *testing.T, m *machine.Machine) {
 func testSecrets(t *testing.T, m *machine.Machine) {
 	m.Sh("umask 077; echo KEY=staplebattery >/etc/secret.env")
 	conf := toy(m, "secret", "EnvironmentFile=/etc/secret.env")
+	m.Must("chmod", "600", conf)
 	declare(m, shortWatch, "variable \"token\" {\n default = \"correcthorse\"\n sensitive = true\n}", triggered("secret", "reload", conf),
 		file(conf, "echo login ${var.token} failed; echo key $KEY failed; echo error: ${var.token} in "+conf+":1"))
 	d := apply(m, 3)

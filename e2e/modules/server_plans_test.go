@@ -43,7 +43,7 @@ func TestAServersPlansAreShortAndShowNoMachinery(t *testing.T) {
 	first := m.Plan()
 	says(first, "Also in modules", "+ file:/etc/nginx/conf.d/shop.test.conf create")
 	dependencies := regexp.MustCompile(`(?s)Dependencies installed or removed\n.*?\n\n`) // their number depends on Debian's release
-	if lines := strings.Count(dependencies.ReplaceAllString(first, ""), "\n"); lines > 108 {
+	if lines := strings.Count(dependencies.ReplaceAllString(first, ""), "\n"); lines > 112 {
 		t.Errorf("the first plan has %d lines beside its dependencies", lines)
 	}
 	scroll := serverOfEightModules(m, two)
@@ -52,7 +52,7 @@ func TestAServersPlansAreShortAndShowNoMachinery(t *testing.T) {
 
 	for _, edit := range [][3]string{
 		{"database.url }", `database.url, STRIPE_KEY = sensitive("sk-live-1234") }`, "sets STRIPE_KEY (sensitive)"},
-		{"{ DATABASE_URL = scroll.database.url }", `sensitive({ TOKEN = "sk-live-1234" })`, "sets TOKEN (sensitive); removes DATABASE_URL"},
+		{"{ DATABASE_URL = scroll.database.url }", "sensitive({ TOKEN = \"sk-live-1234\" })\ncheckpoint = []", "sets TOKEN (sensitive); removes DATABASE_URL"},
 		{"443]", "443, 8443]", "+open to everybody: tcp 22, 80, 443, 8443"},
 		{two, one, "user:bob"},
 		{`["shop.test"]`, `["shop.test", "www.shop.test"]`, "certificate for shop.test, www.shop.test"},

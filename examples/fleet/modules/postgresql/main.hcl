@@ -50,10 +50,12 @@ locals {
   reopen = "SELECT format('GRANT CONNECT ON DATABASE %I TO PUBLIC', datname) FROM pg_database WHERE datname = '${var.name}' \\gexec"
 
   # Other users may rely on a database that is in use. The tables of extensions are no sign of that.
-  count_tables = join(" ", [
-    "SELECT count(*) FROM pg_class c WHERE relkind IN ('r', 'p', 'f', 'v', 'm') AND oid >= 16384",
-    "AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e')",
+  close_unused = join(" ", [
+    "DO $$ BEGIN IF NOT EXISTS (SELECT FROM pg_class c WHERE relkind IN ('r', 'p', 'f', 'v', 'm') AND oid >= 16384",
+    "AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e'))",
+    "THEN REVOKE CONNECT ON DATABASE \"${var.name}\" FROM PUBLIC; END IF; END $$",
   ])
+  is_open = "SELECT has_database_privilege('public', '${var.name}', 'CONNECT')"
 
   # A reload does not say that it skipped a setting.
   settings_hold = <<-EOT
@@ -132,17 +134,19 @@ database "database" {
   extensions = var.extensions
 }
 
+# By default it has no guard, so it runs once, and an apply with nothing to do starts no psql for it.
 command "private" {
-  description = "close the database ${var.name} to other users"
+  description = "close the database ${var.name} to other users${var.private == true ? "" : ", if it has no tables"}"
 
-  when   = var.private != false
-  name   = "private-database-${var.name}"
-  global = true
-  user   = "postgres"
-  run    = ["psql", "-Xc", "REVOKE CONNECT ON DATABASE \"${var.name}\" FROM PUBLIC"]
-  undo   = ["sh", "-c", "echo \"$0\" | psql -X -v ON_ERROR_STOP=1", local.reopen]
-  unless = ["sh", "-c", "psql -XAtc \"$0\" | grep -qx f", "SELECT has_database_privilege('public', '${var.name}', 'CONNECT')"]
-  onlyif = var.private == true ? null : ["sh", "-c", "psql -XAtc \"$0\" --dbname \"$1\" | grep -qx 0", local.count_tables, var.name]
+  when      = var.private != false
+  name      = "private-database-${var.name}"
+  global    = true
+  user      = "postgres"
+  on_change = "rerun"
+  run       = var.private == true ? ["psql", "-Xc", "REVOKE CONNECT ON DATABASE \"${var.name}\" FROM PUBLIC"] : ["psql", "-Xc", local.close_unused, var.name]
+  found     = var.private == true ? null : ["psql", "-XAtc", local.is_open]
+  undo      = var.private == true ? ["sh", "-c", "echo \"$0\" | psql -X -v ON_ERROR_STOP=1", local.reopen] : ["sh", "-c", "test \"$1\" = f || echo \"$0\" | psql -X -v ON_ERROR_STOP=1", local.reopen, "%s"]
+  unless    = var.private == true ? ["sh", "-c", "psql -XAtc \"$0\" | grep -qx f", local.is_open] : null
 }
 
 # The scripts need a golem that lasts. /proc/self/exe is the golem that applies this scroll.
