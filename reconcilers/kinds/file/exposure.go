@@ -30,6 +30,9 @@ func exposures(w *port.World, t *port.Turn, now, next *host.Node, glyphs []*scro
 			h.Left = "every user can read its secret, since the file's mode is " + host.ModeText(next.Mode)
 		}
 		h.Cures, h.Where = cures(t, glyphs, next.Mode)
+		if slices.Contains(g.Withheld, attr) {
+			h.What += "; if that text of a private file is no secret, wrap it in nonsensitive()"
+		}
 		all = append(all, h)
 	}
 	for _, g := range t.Set {
@@ -59,12 +62,13 @@ func opensToAll(g *scrolls.Glyph) bool {
 
 // cures returns the lines that give a file a mode, and their place.
 func cures(t *port.Turn, glyphs []*scrolls.Glyph, mode int) (lines []string, where string) {
+	const orGroup = `, or give a service's group the mode "0640"`
 	closed, open := `mode = "0600"`, fmt.Sprintf("mode = %q", host.ModeText(mode))
 	if !slices.ContainsFunc(glyphs, func(g *scrolls.Glyph) bool { return g.Kind == FileKind.Name }) {
 		block := func(line string) string { return fmt.Sprintf("file %q { %s }", t.Resource, line) }
-		return []string{block(closed) + " # its owner", block(open) + " # everybody"}, "beside the edit, to say who may read the file"
+		return []string{block(closed) + " # only its owner", block(open) + " # everybody"}, "beside the edit" + orGroup
 	}
-	return []string{closed + " # its owner", open + " # everybody"}, "in the file's own block, to say who may read it"
+	return []string{closed + " # only its owner", open + " # everybody"}, "in the file's own block" + orGroup
 }
 
 // refuseExposure gives t the harms of its change. A file that a package or a command has made during the run was unknown to the

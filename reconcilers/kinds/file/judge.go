@@ -170,6 +170,9 @@ func (d *describer) brief(n host.Node, g *scrolls.Glyph) string {
 		usual := map[host.Type]int{host.File: host.DefaultFileMode, host.Dir: host.DefaultDirMode}[n.Type]
 		if n.Mode != host.Any && n.Mode != usual {
 			parts = append(parts, "mode "+port.ArgText(g, "mode", host.ModeText(n.Mode)))
+			if isClosed := n.Mode == ownerOnly || n.Mode == ownerAndGroup; isClosed && !hasMode(g) && isPrivateGlyph(g) {
+				parts[len(parts)-1] += forItsSecret
+			}
 		}
 	}
 	args := argumentsOf(g.Attrs)

@@ -21,6 +21,9 @@ const (
 	ownerAndGroup = 0o640
 )
 
+// forItsSecret follows such a mode in the plan.
+const forItsSecret = ", for its secret"
+
 // privateAttr returns the argument with which g makes its file private, or "".
 func privateAttr(g *scrolls.Glyph) string {
 	if port.Absent(g.Attrs) {
@@ -181,7 +184,9 @@ func describeUsualMode(t *port.Turn) {
 	if slices.ContainsFunc(glyphs, hasMode) || !slices.ContainsFunc(glyphs, isPrivateGlyph) || len(t.Changes) == 0 {
 		return
 	}
-	t.Changes[0].AddNote("mode " + host.ModeText(to.Mode) + ", for its secret")
+	if t.Changes[0].Key.Kind() != FileKind.Name { // the reason of a file has its mode
+		t.Changes[0].AddNote("mode " + host.ModeText(to.Mode) + forItsSecret)
+	}
 	if !slices.ContainsFunc(glyphs, func(g *scrolls.Glyph) bool { return argumentsOf(g.Attrs).hasOwner }) {
 		t.HintIfFailure = fmt.Sprintf(`%s has a secret, so its mode is %s. If its reader is not root, write owner = "USER" in file %q`,
 			host.Quoted(t.Resource), host.ModeText(to.Mode), t.Resource)
