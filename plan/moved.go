@@ -126,10 +126,12 @@ func compareLocalGlyphs(s *scrolls.Scroll, managed map[scrolls.Key]localGlyph) (
 	return added, removed
 }
 
-// suggestMovedFrom warns if the run removes a local glyph, and adds one with the same content under another key.
-func (pl *planner) suggestMovedFrom() {
+// A rename is a local glyph that the run removes, and a new one with the same content under another key.
+type rename struct{ from, to localGlyph }
+
+func (pl *planner) findRenames() (all []rename) {
 	if pl.Back != nil || len(pl.applied) == 0 { // the scroll of a rollback cannot be edited
-		return
+		return nil
 	}
 	var added, removed []localGlyph
 	changedHost := func(key scrolls.Key) bool { return pl.applied[key] != nil && pl.applied[key].Changed }
@@ -142,10 +144,37 @@ func (pl *planner) suggestMovedFrom() {
 	}
 	for _, g := range added {
 		if at := slices.IndexFunc(removed, g.hasContentOf); at >= 0 {
-			pl.plan.Warnings = append(pl.plan.Warnings, Warning{g.leaf, string(g.Key), "moved_from", fmt.Sprintf(
-				"It does the same as %s, which leaves the scroll. If you only renamed it, write moved_from = %[1]q, so that golem "+
-					"neither undoes it nor runs it again.", removed[at].Key)})
+			all = append(all, rename{removed[at], g})
 			removed = slices.Delete(removed, at, at+1)
 		}
 	}
+	return all
+}
+
+// suggestMovedFrom warns of each rename.
+func (pl *planner) suggestMovedFrom() {
+	for _, r := range pl.findRenames() {
+		pl.plan.Warnings = append(pl.plan.Warnings, Warning{r.to.leaf, string(r.to.Key), "moved_from", fmt.Sprintf(
+			"It does the same as %s, which leaves the scroll. If you only renamed it, write moved_from = %[1]q, so that golem "+
+				"neither undoes it nor runs it again.", r.from.Key)})
+	}
+}
+
+// refuseRenames returns a Refusal for each side of a rename that would destroy the old glyph's result.
+func (pl *planner) refuseRenames() (refused []error) {
+	for _, r := range pl.findRenames() {
+		harmsOfRename := port.KindOf(r.to.Kind).HarmsOfRename
+		if harmsOfRename == nil {
+			continue
+		}
+		for _, h := range harmsOfRename(r.from.Glyph, r.to.Glyph) {
+			refusal := newRefusal(pl.Scroll, pl.plan.secrets, r.to.Glyph, h)
+			if refused = append(refused, refusal); r.from.leaf != r.to.leaf {
+				ofOld := *refusal
+				ofOld.Key, ofOld.Where = r.from.Key, "in the block of "+string(r.to.Key)
+				refused = append(refused, &ofOld)
+			}
+		}
+	}
+	return refused
 }

@@ -134,7 +134,7 @@ func (pl *planner) refuseHarms() error {
 	if pl.Back != nil {
 		return nil
 	}
-	var refused []error
+	refused := pl.refuseRenames()
 	for _, leaf := range pl.plan.Leaves {
 		for _, t := range leaf.Turns {
 			refused = append(refused, pl.refuseRemovals(t)...)

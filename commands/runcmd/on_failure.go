@@ -17,6 +17,7 @@ import (
 	"golem/commands/fleet"
 	"golem/commands/status"
 	"golem/commands/ui"
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -92,6 +93,7 @@ type errorLine struct {
 	Host          string      `json:"host"`
 	Name          string      `json:"name"`
 	Message       string      `json:"message"`
+	Hint          string      `json:"hint,omitempty"`
 	Paused        *plan.Pause `json:"paused,omitempty"`
 	Revision      int         `json:"revision,omitempty"`
 	FailedUnits   []string    `json:"failed_units,omitempty"`
@@ -101,6 +103,7 @@ func newErrorLine(env *command.Env, err error) errorLine {
 	return errorLine{
 		FormatVersion: plan.FormatVersion, Type: "error", Time: time.Now().UTC().Format(time.RFC3339Nano),
 		Host: facts.Hostname(env.Host), Name: env.Global.Name, Message: env.UI.Redactor().RedactMessage(err.Error()),
+		Hint: env.UI.Redactor().RedactMessage(phrases.HintOf(err)),
 	}
 }
 

@@ -200,6 +200,9 @@ func (r *runner) describeFailure(runErr error) (cause, hint string) {
 			cause, hint = all[0].Cause, all[0].Hint
 		}
 	}
+	if hasChoices := strings.Count(hint, "\n") > 1; hasChoices { // one line cannot hold them, and the plan prints them
+		hint = ""
+	}
 	planCommand := []string{"golem", "plan"}
 	if r.opts.upgrade.enabled {
 		planCommand = append(planCommand, "--upgrade")

@@ -13,6 +13,7 @@ func TestCommandsAndDataLoseAndLeakNothing(t *testing.T) {
 	t.Parallel()
 	machine.Boot(t).Rules(
 		machine.Rule{Name: "an edit of a command keeps its key", Test: testAnEditOfACommandKeepsItsKey},
+		machine.Rule{Name: "an undo spares data that golem did not make", Test: testAnUndoSparesDataThatGolemDidNotMake},
 		machine.Rule{Name: "a failed command runs once", Test: testAFailedCommandRunsOnce},
 		machine.Rule{Name: "a default removes nothing", Test: testADefaultRemovesNothing},
 		machine.Rule{Name: "a secret reaches a program in env", Test: testASecretReachesAProgramInEnv},
@@ -125,4 +126,40 @@ func testAGuardDoesNotSkipANewPassword(_ *testing.T, m *machine.Machine) {
 	m.Destroy()
 	m.Holds("/etc/logins", "older than the scroll")
 	m.Must("rm", "/etc/logins")
+}
+
+func testAnUndoSparesDataThatGolemDidNotMake(t *testing.T, m *machine.Machine) {
+	const rows = "/srv/wiki/rows"
+	declare := func(leafName, name, run, undo, more string) {
+		m.Declare(leaf(leafName, fmt.Sprintf("command %q {\n  run = %s\n  undo = %s\n%s\n}\n", name, run, undo, more)))
+	}
+	const create, remove = `"mkdir /srv/wiki"`, `"rm -r /srv/wiki"`
+	m.Write(rows, "older than the scroll")
+	for _, more := range []string{"", "retry = true", `env = { PASSWORD = sensitive("correct-horse") }`} {
+		declare("wiki", "wiki", create, remove, more)
+		harness.Says(t, m.ApplyFails(3), "has not run its undo")
+		m.Holds(rows, "older than the scroll")
+	}
+	m.Must("rm", "-r", "/srv/wiki")
+	declare("wiki", "wiki", create, remove, "")
+	m.Apply()
+	m.Write(rows, "written since")
+
+	declare("wiki", "wiki", `["mkdir", "-p", "/srv/wiki"]`, `["rm", "-rf", "--", "/srv/wiki"]`, "")
+	harness.Says(t, m.ApplyFails(1), "would first run the undo")
+	harness.Says(t, m.Golem(3, "status").Stdout, "golem plan "+machine.Site)
+	for _, leafName := range []string{"wiki", "pages"} {
+		declare(leafName, "pages", create, remove, "")
+		m.ApplyFails(1)
+		m.Holds(rows, "written since")
+	}
+	harness.Says(t, m.Golem(1, append(machine.ApplySite, "--json")...).Stdout, `moved_from = \"command:wiki\"`)
+	cures := harness.Cures(t, m.Golem(1, "plan", machine.Site).Stderr)
+	declare("pages", "pages", create, remove, cures[0])
+	m.Apply()
+	m.Holds(rows, "written since")
+	declare("pages", "articles", create, remove, cures[1])
+	m.Apply()
+	m.Sh("test -d /srv/wiki -a ! -e " + rows)
+	m.Destroy()
 }

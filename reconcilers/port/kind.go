@@ -24,6 +24,8 @@ type Kind struct {
 	Form func(a scrolls.Attrs) *Kind
 	// Harms returns the harms that a glyph's text shows, on any host. Turn.Harms has those that depend on the host.
 	Harms func(*scrolls.Glyph) []Harm
+	// HarmsOfRename returns the harms of removing a glyph, and creating one with the same content under another key.
+	HarmsOfRename func(old, next *scrolls.Glyph) []Harm
 	// Triggers lists the actions that a glyph requests when other glyphs change.
 	Triggers func(*scrolls.Glyph) []Trigger
 	// Keeps lists the paths that a non-path glyph uses, so that golem does not remove their parent directories.

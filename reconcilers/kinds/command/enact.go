@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/dpkg"
@@ -48,10 +49,15 @@ func (c commands) Enact(ctx context.Context, w *port.World, store port.Store, m 
 	}
 	_, err := runAndCheck(ctx, w, next)
 	left := m.To
-	if errors.Is(err, unix.ENOENT) { // the command did not start, so it needs no undo
+	meetsResult := m.From.Ran == "" && !undone && hasUndo(next) && saysThatResultExists(err)
+	if meetsResult || errors.Is(err, unix.ENOENT) { // the result is not golem's, or the command did not start, so it needs no undo
 		left = State{Undone: undone}
 	}
 	m.Step.Expect = host.Encode(left)
+	if meetsResult {
+		return &finalError{phrases.WrapWithHint(err, "its result seems to be there already, so golem has not run its undo; "+
+			"give it creates or unless, to skip it then")}
+	}
 	if err != nil {
 		return retryIfSafe(next, hasUndo(next) && !buildsOnEarlierRun(&m), err)
 	}

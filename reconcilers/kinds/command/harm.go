@@ -1,8 +1,12 @@
 package command
 
 import (
+	"fmt"
 	"slices"
+	"strings"
+	"unicode"
 
+	"golem/internal/pattern"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -13,18 +17,24 @@ import (
 // The lines that end a refusal.
 const (
 	cureKeep    = `on_change = "keep"    # run it only when a guard asks`
+	cureNever   = `on_change = "keep"    # never run this version`
 	cureRerun   = `on_change = "rerun"   # run it on the host as it is`
 	cureReplace = `on_change = "replace" # undo the old version, then run it`
 )
 
+// mayReplace reports whether a command may take an earlier version's place without a refusal.
+func (args arguments) mayReplace() bool {
+	return args.hasOnChange || args.captures() || len(args.triggeredBy) > 0 || len(args.found) > 0
+}
+
 // harmOfNewVersion returns the harm of replacing a version that ran, or nil.
 func harmOfNewVersion(w *port.World, old, next *scrolls.Glyph) (*port.Harm, error) {
 	was, args := argumentsOf(old.Attrs), argumentsOf(next.Attrs)
-	if args.hasOnChange || args.captures() || len(args.triggeredBy) > 0 || len(args.found) > 0 {
+	if args.mayReplace() {
 		return nil, nil
 	}
-	h := &port.Harm{Cures: []string{cureKeep, cureRerun, cureReplace}}
-	if hasUndo(old) && slices.Equal(was.undo, args.undo) && !doesNothing(was.undo) {
+	h := &port.Harm{Cures: curesOfNewVersion(old, next)}
+	if hasUndo(old) && hasSameUndo(old, next) && !doesNothing(was.undo) {
 		h.What = "its new version would first run the undo (" + shownArgv(old, "undo") + "), which may destroy the old version's result"
 		return h, nil
 	}
@@ -36,6 +46,44 @@ func harmOfNewVersion(w *port.World, old, next *scrolls.Glyph) (*port.Harm, erro
 	}
 	h.What = "its new version would run although " + shownCreates(next) + " exists, and may overwrite it"
 	return h, nil
+}
+
+// curesOfNewVersion puts "rerun" first for a new secret, which "keep" would never set.
+func curesOfNewVersion(old, next *scrolls.Glyph) []string {
+	keep := cureKeep
+	if !hasGuards(next) {
+		keep = cureNever
+	}
+	if next.IsSensitive("stdin") && argumentsOf(old.Attrs).stdin != argumentsOf(next.Attrs).stdin {
+		return []string{cureRerun, keep, cureReplace}
+	}
+	return []string{keep, cureRerun, cureReplace}
+}
+
+// hasSameUndo reports whether two versions undo the same result. Options and quotes do not tell results apart, and neither does
+// a secret that has moved to `env`.
+func hasSameUndo(old, next *scrolls.Glyph) bool {
+	losesSecret := old.IsSensitive("undo") && hasUndo(next) && !next.IsSensitive("undo")
+	return losesSecret || slices.Equal(operandsOf(argumentsOf(old.Attrs).undo), operandsOf(argumentsOf(next.Attrs).undo))
+}
+
+// bareOption matches an option without a value of its own, and the shell that runs a line.
+var bareOption = pattern.Of(`^(-[a-zA-Z]{1,3}|--[a-z-]*|sh)$`)
+
+func operandsOf(argv []string) []string {
+	words := strings.FieldsFunc(strings.Join(argv, " "), func(r rune) bool { return unicode.IsSpace(r) || r == '"' || r == '\'' })
+	return slices.DeleteFunc(words, bareOption().MatchString)
+}
+
+// harmsOfRename implements port.Kind.HarmsOfRename.
+func harmsOfRename(old, next *scrolls.Glyph) []port.Harm {
+	if argumentsOf(next.Attrs).mayReplace() || !hasUndo(old) || doesNothing(argumentsOf(old.Attrs).undo) {
+		return nil
+	}
+	return []port.Harm{{
+		What:  fmt.Sprintf("%s does the same as %s, whose undo (%s) would first destroy their result", next.Key, old.Key, shownArgv(old, "undo")),
+		Cures: []string{fmt.Sprintf("moved_from = %q # it only has a new name", old.Key), `on_change = "replace" # undo it, then run it again`},
+	}}
 }
 
 // doesNothing reports whether a command line only succeeds.

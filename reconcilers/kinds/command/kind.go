@@ -22,7 +22,8 @@ const Sort = "command"
 
 // Kind defines the scroll's `command` block: its arguments, their validation and their documentation.
 var Kind = port.Kind{
-	Sort: Sort, UsesServices: true,
+	HarmsOfRename: harmsOfRename,
+	Sort:          Sort, UsesServices: true,
 	Kind: scrolls.Kind{
 		Name: "command", Local: true, Renames: true, Version: 1, LabelAttr: "name",
 		Doc: "A command that golem runs once, and again when `run`, `stdin`, `env`, `user` or `dir` changes, or a path or key in `triggered_by` " +

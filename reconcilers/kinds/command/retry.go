@@ -3,6 +3,7 @@ package command
 import (
 	"errors"
 
+	"golem/internal/pattern"
 	"golem/reconcilers/host"
 	"golem/scrolls"
 )
@@ -16,6 +17,18 @@ func retryIfSafe(g *scrolls.Glyph, isUndone bool, err error) error {
 		return err
 	}
 	return &finalError{err}
+}
+
+var resultExists = pattern.Of(`(?i)\b(already exists|exists already|(file|database) exists)\b`)
+
+// errResultExists stands for such words in an output that is hidden.
+var errResultExists = errors.New("something exists already")
+
+// saysThatResultExists reports whether a command failed as mkdir and createdb do on a result that is there. Its `undo` would
+// delete that result.
+func saysThatResultExists(err error) bool {
+	failure, isCommands := errors.AsType[*host.CommandError](err)
+	return isCommands && (resultExists().MatchString(failure.Message) || errors.Is(failure.Err, errResultExists))
 }
 
 // A finalError is the failure of a command that must not run again.

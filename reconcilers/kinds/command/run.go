@@ -230,6 +230,9 @@ func redacted(g *scrolls.Glyph, err error) error {
 		return err
 	}
 	reported := *failed
+	if resultExists().MatchString(reported.Message) {
+		reported.Err = fmt.Errorf("%w: %w", reported.Err, errResultExists)
+	}
 	if reported.Message != "" {
 		reported.Message, reported.Err = "", fmt.Errorf("%w; its output is hidden, since the command has a secret", reported.Err)
 	}

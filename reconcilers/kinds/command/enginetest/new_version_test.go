@@ -55,6 +55,16 @@ func wantBackup(t *testing.T, h *applytest.ProgramHost, content string) {
 	}
 }
 
+func TestARenamedCommandWithAnUndoIsRefused(t *testing.T) {
+	h := applytest.NewProgramHost(t)
+	named := func(name string) *scrolls.Scroll {
+		return applytest.Once(applytest.Command(name, "run", "put /key one", "undo", "take /key"))
+	}
+	h.MustApply(t, named("key"))
+	h.Did(t, "the first apply", "put /key one")
+	applytest.Says(t, refusalOf(t, h, named("new-key")).Hint(), `moved_from = "command:key"`)
+}
+
 func TestANewVersionThatCouldDestroyTheOldResultNeedsOnChange(t *testing.T) {
 	for name, c := range map[string]struct {
 		attrs []any
