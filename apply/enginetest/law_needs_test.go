@@ -84,6 +84,7 @@ func (h *needyHost) drawNeedy(t *rapid.T) *scrolls.Scroll {
 	for i, name := range names[:rapid.IntRange(0, 4).Draw(t, "how many")] {
 		tool := rapid.SampledFrom([]string{fileTool, packageTool, archiveTool}).Draw(t, "tool of "+name)
 		attrs := []any{"run", tool + " put /made/" + name + " " + rapid.SampledFrom([]string{"x", "y"}).Draw(t, name), "undo", tool + " take /made/" + name}
+		attrs = append(attrs, "on_change", "replace")
 		in := []string{tool}
 		if rapid.Bool().Draw(t, name+" in a directory") {
 			attrs, in = append(attrs, "dir", workDir), append(in, workDir)

@@ -34,9 +34,9 @@ CREATE VIEW sounds AS SELECT soundex(state::text) FROM orders; GRANT SELECT ON s
 		}
 		const accounts = "mariadb -N -e \"SELECT COUNT(*) FROM mysql.user WHERE User = 'far'\""
 		declare("require_tls = true")
-		a := m.Run("golem", "apply", "--auto-approve", machine.Site)
+		m.ApplyFails(3)
 		wantOutput(m, accounts, "0\n")
-		declare(harness.Cures(t, a.Stdout+a.Stderr)[0])
+		declare(harness.Cures(t, m.Golem(1, "plan", machine.Site).Stderr)[0])
 		m.Apply()
 		wantOutput(m, accounts, "1\n")
 	})

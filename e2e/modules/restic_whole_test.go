@@ -110,12 +110,12 @@ func TestMailThatIsRenamedAllTheTimeIsWhole(t *testing.T) {
 	backUp := func(program string, arguments ...string) {
 		t.Helper()
 		declareWithBackup(m, datasetLeaf("mail", arguments...)+`scroll "flags" {
-  process "flags" { command = ["`+program+`", "-e", "while (1) { for (</srv/mail/a* /srv/mail/b*>) { rename $_, /S$/ ? s/S$//r : $_ . 'S'; select undef, undef, undef, 0.002 } }"] }
+  process "flags" { command = ["`+program+`", "-e", "while (1) { for (</srv/mail/x*>) { rename $_, /S$/ ? s/S$//r : $_ . 'S'; select undef, undef, undef, 0.002 } }"] }
 }
 `)
 		m.Apply()
 		for range 2 {
-			wantOutput(m, "golem-restic run >/dev/null; golem-restic restic ls latest | grep -c '^/srv/mail/[ab]'", "1000\n")
+			wantOutput(m, "golem-restic run >/dev/null; golem-restic restic ls latest | grep -c ^/srv/mail/x", "1000\n")
 		}
 	}
 	m.Write("/srv/mail/dovecot-uidlist", "3 V1\n")

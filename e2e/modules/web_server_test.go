@@ -167,13 +167,13 @@ func TestAHostThatHadTheWebExamplesKeepsItsData(t *testing.T) {
 			harness.Says(t, m.Page(8080), "visits: 1")
 			password = m.Golem(0, "secret", "shop-database").Stdout
 		}, "--var", "repository=/srv/repo/shop")
-		harness.Says(t, ask(m, 8080, "localhost", "/"), "visits: 2")
+		harness.Says(t, m.Page(8080), "visits: 2")
 		m.Must("psql", "-Xc", "TABLE visits", "postgresql://shop:"+strings.TrimSpace(password)+"@127.0.0.1/shop")
 	})
 	t.Run("web-sites", func(t *testing.T) {
 		m := machine.Boot(t)
 		change(m, "web-sites", func() { m.Write("/var/www/html/mine.html", "mine\n") })
-		harness.Says(t, ask(m, 8080, "localhost", "/"), "hello")
+		harness.Says(t, m.Page(8080), "hello")
 		harness.Says(t, ask(m, 80, "localhost", "/mine.html"), "mine\n")
 	})
 	t.Run("postgresql", func(t *testing.T) {

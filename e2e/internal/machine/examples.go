@@ -47,5 +47,5 @@ func (m *Machine) Page(port int) string {
 
 // PageOf is a command of bash that asks a web server for its first page.
 func PageOf(port int) string {
-	return fmt.Sprintf(`exec 3<>/dev/tcp/127.0.0.1/%d && printf 'GET / HTTP/1.0\r\n\r\n' >&3 && cat <&3`, port)
+	return fmt.Sprintf(`exec 3<>/dev/tcp/127.0.0.1/%d && printf 'GET / HTTP/1.0\r\nHost: localhost\r\n\r\n' >&3 && cat <&3`, port)
 }
