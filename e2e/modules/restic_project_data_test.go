@@ -101,7 +101,7 @@ func TestWithNothingSetABackupHasEveryRowAndKeyOfRunningContainers(t *testing.T)
 	m, declare := bootProjectHost(t, t.TempDir(), "verify = false")
 	m.ImportPostgreSQL()
 	m.InstallFromDebian("libatomic1", "libjemalloc2", "liblzf1", "redis-tools")
-	m.Sh("ln -s redis-check-rdb /usr/bin/redis-server; " + importRedis)
+	m.Sh("rm /root/*.deb; ln -s redis-check-rdb /usr/bin/redis-server; " + importRedis)
 	declare(fmt.Sprintf(busyDatabases, ""))
 	harness.Says(t, oneLine(m.Apply().Stdout), "each backup stops its databases for a moment")
 	in := func(service string) string { return "docker exec $(docker ps -qf name=photos." + service + ") " }

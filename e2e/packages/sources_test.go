@@ -214,6 +214,8 @@ func testKeysAreTakenAsPeopleHaveThem(t *testing.T, m *machine.Machine) {
 	}
 
 	m.Write(machine.Site+"/a.asc", "\x99\x01\x0d\x04\x62\x56\x5f\x80\x01\x08\x00\xff")
+	harness.SaysAll(t, m.Golem(1, "plan", machine.Site).Stderr, "not UTF-8 text at line 1, column 1", "filebase64")
+	m.Declare(strings.Replace(vendorRepo, `file("a.asc")`, `filebase64("a.asc")`, 1))
 	harness.Says(t, m.Golem(1, "plan", machine.Site).Stderr, "--export --armor")
 }
 

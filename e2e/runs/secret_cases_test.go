@@ -84,10 +84,10 @@ func secretCases(m *machine.Machine, ofKinds []samples.Sample) []secretCase {
 			if !isText || s.Arguments != nil && !slices.Contains(s.Arguments, name) {
 				continue
 			}
-			c := secretCase{sample: s.Name, argument: name, block: withArgument(s.Glyph(1), name, value), tree: s.Needs == samples.NeedsTree}
+			c := secretCase{sample: s.Name, argument: name, block: withClosedFile(s, name, value), tree: s.Needs == samples.NeedsTree}
 			all = append(all, c)
 			if working, ok := workingSecrets[c.String()]; ok {
-				c.block, c.setup, c.works = withArgument(s.Glyph(1), name, working[0])+"\n", working[1], true
+				c.block, c.setup, c.works = withClosedFile(s, name, working[0])+"\n", working[1], true
 				if c.String() == "compose.content" { // it takes the place of source
 					c.block = withArgument(c.block, "source", "null")
 				}
@@ -96,6 +96,19 @@ func secretCases(m *machine.Machine, ofKinds []samples.Sample) []secretCase {
 		}
 	}
 	return all
+}
+
+// withClosedFile is withArgument for a sample. It leaves the mode of a new file to golem, and closes a file that is there.
+func withClosedFile(s samples.Sample, name, value string) string {
+	block := s.Glyph(1)
+	if s.Kind == "file" {
+		block = withArgument(block, "mode", "null")
+	}
+	block = withArgument(block, name, value)
+	if slices.Contains([]string{"line", "region", "entry"}, s.Kind) && len(s.Edits) > 0 {
+		block += fmt.Sprintf("file %q { mode = \"0600\" }\n", s.Edits[0])
+	}
+	return block
 }
 
 // withArgument sets an argument of a block.
@@ -152,6 +165,8 @@ func otherSecretCases(address string) []secretCase {
   env         = { Word = "SECRET" }
 }
 `,
+	}, secretCase{ // the scroll's own mode opens the secret, which the law must find
+		sample: "opener", argument: "content", works: true, block: "file \"/srv/open\" {\n content = \"SECRET\"\n mode = \"0644\"\n}\n",
 	}, secretCase{ // the scroll's own script puts the secret into an argument list, which the law must find
 		sample: "leaker", argument: "env", works: true, block: "command \"leaker\" {\n run = \"/bin/true $Word\"\n env = { Word = \"SECRET\" }\n}\n",
 	}, secretCase{

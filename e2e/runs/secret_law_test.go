@@ -19,7 +19,7 @@ import (
 )
 
 // TestASensitiveValueShowsNowhere puts a secret into each text argument of each kind, and reads all that golem prints in
-// runs that work and that fail. If another user could read the secret in a file, the plan has warned. None reaches an argument list.
+// runs that work and that fail. No other user can read the secret in a file or an argument list, unless the scroll says so.
 func TestASensitiveValueShowsNowhere(t *testing.T) {
 	t.Parallel()
 	harness.NeedStrace(t)
@@ -62,13 +62,16 @@ func TestASensitiveValueShowsNowhere(t *testing.T) {
 		}
 		exposed = append(exposed, r.run(prepared)...)
 	}
-	for _, control := range []string{"file.content", "leaker.env"} {
+	for _, control := range meantExposures {
 		if !slices.Contains(exposed, control) {
 			t.Errorf("the search does not find %s, only %v", control, exposed)
 		}
 	}
 	t.Logf("%d cases in %d rounds; exposed: %v", len(cases), len(rounds), exposed)
 }
+
+// meantExposures are the cases that publish their own secrets.
+var meantExposures = []string{"opener.content", "leaker.env"}
 
 // A secretRound is a scroll with cases of different samples, each in a leaf of its own.
 type secretRound struct {
@@ -153,7 +156,7 @@ func (r *secretRound) refused() bool {
 func (r *secretRound) run(prepared []string) (exposed []string) {
 	t, ok := r.m.T, []int{0}
 	r.declare("")
-	warned := r.warnings()
+	r.planInEachFormat()
 	a, programs := r.traced([]int{0, 3}, "apply", "--auto-approve", "--json", "--verbose", machine.Site)
 	var report struct {
 		Leaves []struct {
@@ -175,18 +178,18 @@ func (r *secretRound) run(prepared []string) (exposed []string) {
 	places = append(places, strings.Split(programs+undone, "\n")...)
 	for _, c := range r.cases {
 		if at := slices.IndexFunc(places, func(place string) bool { return strings.Contains(place, c.secret()) }); at >= 0 {
-			if exposed = append(exposed, c.String()); !warned[c.String()] && c.sample != "leaker" {
-				t.Errorf("%s is open without a warning: %.300s", c, places[at])
+			if exposed = append(exposed, c.String()); !slices.Contains(meantExposures, c.String()) {
+				t.Errorf("%s is open: %.300s", c, places[at])
 			}
 		}
 	}
 	return exposed
 }
 
-// warnings returns the cases that the plan warns of, and wants each warning in every format.
-func (r *secretRound) warnings() map[string]bool {
+// planInEachFormat wants no secret, and each warning, in every format of the plan.
+func (r *secretRound) planInEachFormat() {
 	var plan struct {
-		Warnings []struct{ Leaf, Key, Argument, Message string }
+		Warnings []struct{ Key, Message string }
 	}
 	r.m.Check(json.Unmarshal([]byte(r.golem([]int{0}, "plan", "--json", machine.Site).Stdout), &plan))
 	for _, format := range []string{"--verbose", "--html", "--markdown"} {
@@ -195,16 +198,6 @@ func (r *secretRound) warnings() map[string]bool {
 			harness.Says(r.m.T, text, w.Key+" "+w.Message)
 		}
 	}
-	warned := map[string]bool{}
-	for _, w := range plan.Warnings {
-		if w.Leaf == "" {
-			w.Leaf = "data-" + strings.Split(w.Key, ".")[1]
-		}
-		if strings.Contains(w.Message, "is sensitive") { // kinds warn of other things, too
-			warned[w.Leaf+"."+w.Argument] = true
-		}
-	}
-	return warned
 }
 
 // openSecrets lists, as "place:secret", the secrets that the user nobody can read in new files, links and argument lists.

@@ -59,7 +59,7 @@ func (m mutant) describe(dir string) string {
 
 // draw returns the job's sample of mutants, of which no two overlap.
 func (j job) draw(ctx context.Context) (drawn []mutant, _ error) {
-	files, err := j.goList(ctx, `{{range .GoFiles}}{{$.Dir}}/{{.}}{{"\n"}}{{end}}`, j.mutated)
+	files, err := j.mutatedFiles(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -78,6 +78,18 @@ func (j job) draw(ctx context.Context) (drawn []mutant, _ error) {
 		}
 	}
 	return drawn, nil
+}
+
+// mutatedFiles returns the paths of the files that -in names, by themselves or by their packages.
+func (j job) mutatedFiles(ctx context.Context) (all []string, _ error) {
+	for _, pattern := range j.mutated { // one call of go list takes only the files of one directory
+		files, err := j.goList(ctx, `{{range .GoFiles}}{{$.Dir}}/{{.}}{{"\n"}}{{end}}`, []string{pattern})
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, files...)
+	}
+	return all, nil
 }
 
 // A finder collects the possible mutants of one file.

@@ -58,7 +58,7 @@ func parseJob(dir string, args []string) (job, error) {
 	set.IntVar(&j.count, "n", 40, "draw this `number` of mutants")
 	set.Uint64Var(&j.seed, "seed", 1, "the same `seed` draws the same mutants from the same source")
 	only := set.String("only", "", "try only the mutants with these `numbers`")
-	mutated := set.String("in", "", "draw from the packages with these `patterns`")
+	mutated := set.String("in", "", "draw from the packages or files with these `patterns`")
 	set.TextVar(j.tests, "run", j.tests, "run only the test functions that match this `regexp`")
 	err = set.Parse(args)
 	j.only, j.mutated, j.tested = strings.Fields(strings.ReplaceAll(*only, ",", " ")), strings.Fields(*mutated), set.Args()

@@ -27,7 +27,7 @@ func checkKey(args arguments) []scrolls.Problem {
 	prints, err := fingerprints(args.key)
 	switch {
 	case err != nil:
-		return wrong("key", "Not a public key", "%s Write its text, which begins with \"-----BEGIN PGP PUBLIC KEY BLOCK-----\".", port.Sentence(err))
+		return wrong("key", "Not a public key", "%s Write its text, which begins with \"-----BEGIN PGP PUBLIC KEY BLOCK-----\". %s", port.Sentence(err), armorAdvice)
 	case args.hasFingerprint && !slices.Equal(sorted(prints), sorted(splitPrints(args.fingerprint))):
 		return wrong("fingerprint", "Key has another fingerprint",
 			"The key has %s, not %s. Either it is not the archive's, or the archive has a new one: look at what its owner publishes.",
@@ -35,6 +35,8 @@ func checkKey(args arguments) []scrolls.Problem {
 	}
 	return nil
 }
+
+const armorAdvice = "To make that text of a binary key, run `gpg --no-default-keyring --keyring ./FILE --export --armor`."
 
 // splitPrints splits text into fingerprints. It ignores spaces and commas.
 func splitPrints(text string) []string {

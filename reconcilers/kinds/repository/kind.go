@@ -41,7 +41,7 @@ var Kind = port.Kind{
 				Doc: "The suites, like `[host.os.codename]`. Of an archive without suites, a directory with a slash at its end, like `[\"./\"]`.",
 			},
 			{Name: "components", Type: cty.List(cty.String), Exposed: aptget.SourcesDir, Default: "none", Doc: "The components, like `[\"main\"]`."},
-			{Name: "key", Type: cty.String, Exposed: keysDir, Default: "the keys that apt trusts", Doc: "The archive's public key, as text: `file(\"docker.asc\")`."},
+			{Name: "key", Type: cty.String, Exposed: keysDir, Default: "the keys that apt trusts", Doc: "The archive's public key, as text: `file(\"docker.asc\")`. " + armorAdvice},
 			{
 				Name: "fingerprint", Type: cty.String, Default: "not checked",
 				Doc: "The key's fingerprint, as its owner publishes it; for a text with several keys, all of them with commas between. " +
