@@ -17,6 +17,7 @@ scroll "base" {
   file "/etc/law.conf" {
     content   = "token=s3cr3t-of-golem\n"
     sensitive = true
+    mode      = "0600"
   }
   line "hosts" {
     path = "/etc/hosts"
