@@ -142,7 +142,7 @@ func upgradeExample(t *testing.T, commit, examples, name string, needs exampleNe
 // wantNoRefusalOfAnUndo destroys a scroll, and rolls that back, which creates each of its glyphs anew.
 func wantNoRefusalOfAnUndo(m *machine.Machine, args []string) {
 	m.T.Helper()
-	m.Golem(0, "validate", args[0])
+	harness.Hides(m.T, "Refused", m.Run("golem", "validate", args[0]).Stderr) // it may lack a variable
 	for _, command := range []string{"destroy", "rollback"} {
 		m.Golem(0, append([]string{command, "--auto-approve"}, args...)...)
 	}
