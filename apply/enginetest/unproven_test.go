@@ -330,3 +330,42 @@ func TestTheUndoOfAnUnprovenChangeSurvivesAKillAtEachStep(t *testing.T) {
 		}
 	}
 }
+
+func TestAChangeWhoseTriggerHasPassedIsNoSuspectBesideAnOlderPendingOne(t *testing.T) {
+	h := newReaderHost(t, "")
+	release := func(forB, proven, app string) *scrolls.Scroll {
+		return applytest.ScrollOf(writer("for-b", "b", forB), writer("proven", "a", proven), writer("app", "a", app),
+			declarer("unit-a", "a", "restart_on"), declarer("unit-b", "b", "restart_on"))
+	}
+	var r *apply.Report
+	for _, o := range []apply.Options{
+		{Scroll: release("1", "1", "1")},
+		{Scroll: release("2", "1", "1"), Choice: plan.MakeChoice([]string{"for-b"}, nil)},
+		{Scroll: release("2", "2", "1"), Choice: plan.MakeChoice([]string{"proven", "unit-a"}, nil)},
+		{Scroll: release("2", "2", "fails"), Choice: plan.MakeChoice([]string{"app"}, nil)},
+		{Scroll: release("2", "2", "fails")},
+	} {
+		var err error
+		if r, err = h.runAs(t.Context(), o); err != nil {
+			t.Fatal(err)
+		}
+	}
+	notes := strings.Join(r.Plan.Notes, " ")
+	if !strings.Contains(notes, "app in revision 4") || strings.Contains(notes, "proven in revision") || h.setting("a", "proven")+h.setting("a", "app") != "21" {
+		t.Errorf("the plan says %q, and the files have %q", notes, h.Config("/etc/a.d"))
+	}
+}
+
+func TestAUnitThatHadFailedBeforeTheRunIsNoEvidenceAgainstAChange(t *testing.T) {
+	h := newReaderHost(t, "")
+	release := func(content string) []*scrolls.Leaf {
+		return []*scrolls.Leaf{writer("app", "a", content), declarer("unit", "a", "restart_on")}
+	}
+	h.apply(release("1")...)
+	h.WriteFile(t, "/etc/a.d/by-hand", "dies")
+	h.reboot()
+	h.Is("a.service", "failed")
+	if r := h.apply(release("2")...); len(h.order("undone")) > 0 || h.setting("a", "app") != "2" {
+		t.Errorf("golem has undone %v:\n%s", h.order("undone"), applytest.ReportText(t, r))
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"golem/e2e/internal/harness"
@@ -142,7 +143,9 @@ func upgradeExample(t *testing.T, commit, examples, name string, needs exampleNe
 // wantNoRefusalOfAnUndo destroys a scroll, and rolls that back, which creates each of its glyphs anew.
 func wantNoRefusalOfAnUndo(m *machine.Machine, args []string) {
 	m.T.Helper()
-	harness.Hides(m.T, "Refused", m.Run("golem", "validate", args[0]).Stderr) // it may lack a variable
+	if said := m.Run("golem", "validate", args[0]).Stderr; strings.Contains(said, "Refused") { // it may lack a variable
+		m.T.Error(said)
+	}
 	for _, command := range []string{"destroy", "rollback"} {
 		m.Golem(0, append([]string{command, "--auto-approve"}, args...)...)
 	}

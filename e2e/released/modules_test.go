@@ -72,7 +72,7 @@ admins = { ada = ["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJx0vXq0n5q8bQnX3eYt5g6rV
 	m.Golem(0, "plan", "--detailed-exitcode", dir)
 	wantChanges("as released", false)
 
-	m.Write(dir+"/scroll.hcl", withEachModuleChanged(t, examples, m.Read(dir+"/scroll.hcl")))
+	m.Write(dir+"/scroll.hcl", withEachModuleChanged(t, release, examples, m.Read(dir+"/scroll.hcl")))
 	apply("with the released modules")
 	m.CopyTree("../../examples/server/modules", dir+"/modules")
 	apply("with today's modules")
@@ -93,9 +93,10 @@ func withoutLeftovers(lines []string) []string {
 }
 
 // withEachModuleChanged returns the example server with moduleChanges. It fails if they leave a module of the release out.
-func withEachModuleChanged(t *testing.T, examples, scroll string) string {
+func withEachModuleChanged(t *testing.T, release, examples, scroll string) string {
 	t.Helper()
-	modules, err := os.ReadDir(filepath.Join(examples, "../commands/modules"))
+	_, place, _ := strings.Cut(machine.ModulesOf(release), ":")
+	modules, err := os.ReadDir(filepath.Join(examples, "..", place))
 	harness.NoError(t, err)
 	for _, module := range modules {
 		if !module.IsDir() || slices.Contains(notInExample, module.Name()) {
