@@ -251,3 +251,16 @@ func TestAnEmptySecretFromTheEnvironmentIsRefusedUnlessThatIsItsDefault(t *testi
 	declare(harness.Cures(t, said)[0])
 	b.Apply()
 }
+
+func TestOnlyAnOpenModeOrAPublicValueLetsASecretIntoAnOpenFile(t *testing.T) {
+	t.Parallel()
+	b := privateBox(t)
+	b.Write("tree"+secretFile, "a=b\n")
+	declareSecret(b, "scroll \"first\" {\n"+secretLine+"}\nscroll \"second\" {\nfile \"FILE\" { mode = \"0600\" }\n}")
+	harness.Says(t, b.Want(1, "plan", b.Scroll).Stderr, "every user could read the secret") // until the second leaf runs
+	const line = "line \"l\" {\npath = \"FILE\"\nmatch = \"^pw\"\nline = %s(trimspace(file(\"OUTSIDE\")))\n}"
+	declareSecret(b, fmt.Sprintf(line, "lower"))
+	harness.Says(t, b.Want(1, "plan", b.Scroll).Stderr, "wrap it in nonsensitive()")
+	declareSecret(b, strings.Replace(fmt.Sprintf(line, "nonsensitive"), "match = \"^pw\"\n", "", 1))
+	b.Apply()
+}
