@@ -121,3 +121,9 @@ func TestAVariableFileThatIsNoTextIsNamedWithItsPlaceAndNotQuoted(t *testing.T) 
 		}
 	}
 }
+
+func TestAFileThatBeginsWithAnEmptyLineLosesItsCarriageReturns(t *testing.T) {
+	if got := string(toUnixNewlines([]byte("\r\na\r\n"))); got != "\na\n" {
+		t.Errorf("got %q", got)
+	}
+}

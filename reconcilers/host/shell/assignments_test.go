@@ -26,3 +26,9 @@ func TestSettingsSkipALineThatIsNoShell(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestAnExportWithoutAValueKeepsTheEarlierOne(t *testing.T) {
+	if values, err := Assignments("A=1\nexport A\n"); err != nil || len(values["A"]) != 1 || values["A"][0] != "1" {
+		t.Errorf("got %q: %v", values, err)
+	}
+}
