@@ -69,7 +69,7 @@ func flushTypes(ctx context.Context, w *port.World) error {
 	})
 }
 
-// undoEffectsOfBoot is called by a recovery after a reboot, right after the undo of s.
+// undoEffectsOfBoot lets each resource type undo what a boot has made of the step s. A recovery calls it right after the undo of s.
 func undoEffectsOfBoot(ctx context.Context, w *port.World, store port.Store, s *state.Step) error {
 	return eachType(func(t *port.ResourceType) error {
 		if t.Undoing.AfterReboot == nil {

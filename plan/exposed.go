@@ -133,7 +133,8 @@ func (p Part) isApplied(g *scrolls.Glyph) bool {
 // revision, so only the applied glyph has that mark.
 func (pl *planner) withLaterMarks(g *scrolls.Glyph) *scrolls.Glyph {
 	a, isOfRevision := pl.applied[g.Key], g.At.Filename == ""
-	if isOfRevision && a != nil && len(a.Glyph.Secret) > 0 && port.CID(a.Glyph) == port.CID(g) {
+	hasMarks := a != nil && len(a.Glyph.Secret) > 0
+	if isOfRevision && hasMarks && port.CID(a.Glyph) == port.CID(g) {
 		return a.Glyph
 	}
 	return g

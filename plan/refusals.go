@@ -91,11 +91,7 @@ func writtenHarms(g *scrolls.Glyph) []port.Harm {
 
 // harmsInText returns the harms that g would do on any host.
 func harmsInText(g *scrolls.Glyph) []port.Harm {
-	all := append(exposedSecrets(g), writtenHarms(g)...)
-	if kind := port.FormOf(g); kind != nil && kind.Harms != nil {
-		all = append(all, kind.Harms(g)...)
-	}
-	return all
+	return append(exposedSecrets(g), writtenHarms(g)...)
 }
 
 // RefuseText returns a diagnostic for each harm that the scroll's text shows, or nil. golem validate asks it, since every glyph is

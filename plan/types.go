@@ -57,8 +57,10 @@ func DataOf(ctx context.Context, w *port.World, t *port.Turn) (set port.DataSet,
 
 // mayHaveCheckpoint reports whether t's glyph names data to copy, or leaves that to its kind.
 func mayHaveCheckpoint(w *port.World, t *port.Turn) bool {
-	hasData := len(t.Set) > 0 && port.TypeOf(t.Sort).Data.DataOf != nil
-	return hasData && (checkpoint.IsWanted(w, t.Set[0]) || (t.Acts && checkpoint.FindsData(w, t.Set[0])))
+	if len(t.Set) == 0 || port.TypeOf(t.Sort).Data.DataOf == nil {
+		return false
+	}
+	return checkpoint.IsWanted(w, t.Set[0]) || (t.Acts && checkpoint.FindsData(w, t.Set[0]))
 }
 
 // checkEarlierCode fails if a rollback's change cannot restore the version that a checkpoint's data belongs to.

@@ -40,7 +40,8 @@ func (r *runner) hasRevision(runErr error) bool {
 		return false
 	}
 	awaitsRecovery := errors.As(runErr, new(*apply.TouchedError)) && r.report.Ran()
-	return awaitsRecovery || r.report.RepeatsNewestBreak() || (r.report.Plan != nil && r.report.Revision > r.report.Plan.Revision)
+	hasCommitted := r.report.Plan != nil && r.report.Revision > r.report.Plan.Revision
+	return hasCommitted || awaitsRecovery || r.report.RepeatsNewestBreak()
 }
 
 // noteRemoteApply records whether an apply with --on failed. f is nil if the apply ended before it knew its hosts.

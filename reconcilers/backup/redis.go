@@ -121,7 +121,8 @@ func (c *redisConfig) readLine(line string, depth int) {
 // readFile skips a file that it cannot read, so the server's default holds: it saves.
 func (c *redisConfig) readFile(file string, depth int) {
 	const maxDepth, maxSize = 3, 1 << 20
-	if info, err := os.Stat(c.root + path.Join("/", file)); err != nil || !info.Mode().IsRegular() || info.Size() > maxSize || depth > maxDepth {
+	info, err := os.Stat(c.root + path.Join("/", file))
+	if isSmallFile := err == nil && info.Mode().IsRegular() && info.Size() <= maxSize; !isSmallFile || depth > maxDepth {
 		return
 	}
 	text, _ := os.ReadFile(c.root + path.Join("/", file)) // as above

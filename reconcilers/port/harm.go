@@ -17,7 +17,7 @@ type Harm struct {
 	Cures []string
 	// Where says where a cure belongs. It defaults to "in this block".
 	Where string
-	// Left is set if the host has the harm already. It replaces What in golem status, for a glyph that the run does not change.
+	// Left is the sentence that golem status prints if an applied glyph has the harm already. With "", status does not report the harm.
 	Left string
 	// ComesWithRun is set for a command or an update that does the harm only when it runs. The plan then also refuses a run that the change of
 	// another glyph triggers, and no edit that runs nothing.

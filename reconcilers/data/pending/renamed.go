@@ -21,7 +21,7 @@ type Owner struct {
 // HoldRenamed holds back each new owner for which a rebuild has no data, while similar data waits that no glyph will restore.
 // That owner would start empty, and its later rows would stand in the way of the restore.
 func HoldRenamed(w *port.World, owners []Owner) (mistakes []port.Mistake) {
-	if !w.Host.Booted || w.RollsBack || !exists(w, stopped.RestoreJobsDir) || !IsSetUp(w) {
+	if isRebuild := w.Host.Booted && !w.RollsBack && exists(w, stopped.RestoreJobsDir); !isRebuild || !IsSetUp(w) {
 		return nil
 	}
 	waiting := Names(w.Host)

@@ -76,7 +76,7 @@ func (Reconciler) Batch(turns []*port.Turn) int {
 	return len(turns)
 }
 
-// PlanBatch is a part of the port.ResourceType.
+// PlanBatch plans the turns of several packages together, as one transaction of apt.
 func (Reconciler) PlanBatch(ctx context.Context, w *port.World, turns []*port.Turn) error {
 	v, err := look(ctx, w)
 	if err != nil {

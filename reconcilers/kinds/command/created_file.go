@@ -48,7 +48,9 @@ func createdFiles(w *port.World, g *scrolls.Glyph) (paths []string, _ error) {
 // filesAtRisk returns the created files that a change's programs may delete or overwrite.
 func filesAtRisk(w *port.World, t *port.Turn, c change) (paths []string, err error) {
 	isRun := c.To.runs && c.To.way != restoring && c.To.way != triggering
-	if old := t.OnlyLayer(); old != nil && hasUndo(old.Glyph) && (len(t.Drop) > 0 || t.Retires || isRun) && c.To.way == replacing {
+	endsOldVersion := len(t.Drop) > 0 || t.Retires || isRun
+	isReplaced := endsOldVersion && c.To.way == replacing
+	if old := t.OnlyLayer(); old != nil && hasUndo(old.Glyph) && isReplaced {
 		if paths, err = createdFiles(w, old.Glyph); err != nil {
 			return nil, err
 		}
@@ -115,7 +117,7 @@ func saveCreated(w *port.World, store port.Store, t *port.Turn, c *change) error
 	return err
 }
 
-// backUpCreated saves g's created files while a step is undone, except those that the step has saved.
+// backUpCreated keeps the files in g's `creates` as backups before a step is undone. It skips a file whose content the step has saved.
 func backUpCreated(w *port.World, store port.Store, m change, g *scrolls.Glyph) error {
 	paths, err := createdFiles(w, g)
 	if err != nil {
@@ -173,9 +175,9 @@ func noteResult(w *port.World, m change) (err error) {
 func planRestoreOfCreated(w *port.World, v view, to *target, isUndoneFirst bool) error {
 	var saved []replace.PathNode
 	var last State
-	for _, s := range w.TakenBack {
+	for _, s := range w.StepsSince(Sort, v.Resource) {
 		var before State
-		if s.Sort != Sort || s.Resource != v.Resource || s.Status != state.Done || len(s.Inverse) == 0 {
+		if s.Status != state.Done || len(s.Inverse) == 0 {
 			continue
 		}
 		err := json.Unmarshal(s.Inverse, &before)
@@ -208,7 +210,7 @@ func planRestoreOfCreated(w *port.World, v view, to *target, isUndoneFirst bool)
 
 // ownFiles returns those of the saved files that belong to g's `creates`. Change sets restore the files of a captured command.
 func ownFiles(w *port.World, g *scrolls.Glyph, saved []replace.PathNode) []replace.PathNode {
-	if len(saved) == 0 || g == nil || captures(g) || argumentsOf(g.Attrs).creates == "" {
+	if hasPlainCreates := g != nil && !captures(g) && argumentsOf(g.Attrs).creates != ""; len(saved) == 0 || !hasPlainCreates {
 		return nil
 	}
 	at, err := w.Resolve(argumentsOf(g.Attrs).creates, false)

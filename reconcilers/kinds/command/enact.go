@@ -49,7 +49,8 @@ func (c commands) Enact(ctx context.Context, w *port.World, store port.Store, m 
 	}
 	_, err := runAndCheck(ctx, w, next)
 	left := m.To
-	meetsResult := m.From.Ran == "" && !undone && hasUndo(next) && saysThatResultExists(err)
+	isFirstRun := m.From.Ran == "" && !undone
+	meetsResult := isFirstRun && hasUndo(next) && saysThatResultExists(err)
 	if meetsResult || errors.Is(err, unix.ENOENT) { // the result is not golem's, or the command did not start, so it needs no undo
 		left = State{Undone: undone}
 	}

@@ -203,5 +203,6 @@ func isThisHost(server string) bool {
 	if address, err := netip.ParseAddr(strings.Trim(server, "[]")); err == nil {
 		return address.IsLoopback()
 	}
-	return name == "" || name == "localhost" || name == "127.0.0.1" || strings.HasPrefix(name, "/") || strings.HasPrefix(strings.ToUpper(name), "%2F")
+	isSocket := strings.HasPrefix(name, "/") || strings.HasPrefix(strings.ToUpper(name), "%2F")
+	return isSocket || slices.Contains([]string{"", "localhost", "127.0.0.1"}, name)
 }

@@ -101,7 +101,7 @@ func shownCreates(g *scrolls.Glyph) string {
 // hasNewSecretInput reports whether a command that golem never ran gets another secret in `stdin`. Its guards do not see that
 // input, so their answer would leave the old secret valid.
 func hasNewSecretInput(w *port.World, v view) bool {
-	if v.Old == nil || v.Left.Ran != "" || w.RollsBack || !v.Glyph.IsSensitive("stdin") {
+	if wasOnlyRecorded := v.Old != nil && v.Left.Ran == ""; !wasOnlyRecorded || w.RollsBack || !v.Glyph.IsSensitive("stdin") {
 		return false
 	}
 	args := argumentsOf(v.Glyph.Attrs)

@@ -10,6 +10,7 @@ import (
 	"golem/internal/pattern"
 	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/data/files"
+	"golem/reconcilers/data/pending"
 	"golem/scrolls"
 )
 
@@ -26,9 +27,7 @@ func (c dataChoice) isEmpty() bool { return len(c.list)+len(c.anonymous) == 0 }
 var (
 	databaseTarget = pattern.Of(`^/(var/lib/(postgresql|mysql|mariadb|clickhouse|influxdb2?)|data/db|bitnami/(postgresql|mariadb|mysql|mongodb))(/|$)`)
 	// redisImage matches the servers that may have no file in /data until they stop.
-	redisImage = pattern.Of(`(^|/)(redis|valkey|keydb)([:@]|$)`)
-	// serverFile matches the names by which database servers mark their directories.
-	serverFile   = pattern.Of(`^(PG_VERSION|ibdata1|WiredTiger|dump\.rdb|appendonly\.aof|appendonlydir)$`)
+	redisImage   = pattern.Of(`(^|/)(redis|valkey|keydb)([:@]|$)`)
 	databaseFile = pattern.Of(`\.(db|sqlite3?)$`)
 )
 
@@ -109,7 +108,8 @@ func (d dataFinder) searchDatabases(top string) (parts []string, _ error) {
 	err := files.Walker{
 		Skips: func(file string) bool {
 			depth, name := depthOf(file), path.Base(file)
-			if depth <= 1 || (depth <= deepest && (serverFile().MatchString(name) || databaseFile().MatchString(name))) {
+			showsDatabase := slices.Contains(pending.DatabaseFiles, name) || databaseFile().MatchString(name)
+			if depth <= 1 || (depth <= deepest && showsDatabase) {
 				return name == checkpoint.PlaceName
 			}
 			entered[path.Dir(file)]++
@@ -117,7 +117,7 @@ func (d dataFinder) searchDatabases(top string) (parts []string, _ error) {
 		},
 		Visit: func(e files.Entry) error {
 			switch {
-			case e.Path != top && serverFile().MatchString(e.Name):
+			case e.Path != top && slices.Contains(pending.DatabaseFiles, e.Name):
 				parts = append(parts, strings.TrimPrefix(path.Dir(e.Path), top))
 			case e.IsFile() && databaseFile().MatchString(e.Name):
 				parts = append(parts, strings.TrimPrefix(e.Path, top))

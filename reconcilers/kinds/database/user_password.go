@@ -14,7 +14,9 @@ func refuseReset(w *port.World, v userView, t *userTarget, isRestored bool) erro
 	isGolems := v.Now.Closed || isRestored || (v.Old != nil && userArgumentsOf(v.Old.Attrs).hasPassword)
 	losesLogin := slices.ContainsFunc(v.Now.Methods, func(m method) bool { return m.isUsable() && !slices.Contains(t.To.Methods, m) })
 	args := userArgumentsOf(v.Glyph.Attrs)
-	if !args.isDefaultPassword || !args.hasPassword || !v.Now.Exists || isGolems || !losesLogin || w.RollsBack {
+	isUnasked := args.isDefaultPassword && args.hasPassword
+	locksOut := v.Now.Exists && !isGolems && losesLogin
+	if !isUnasked || !locksOut || w.RollsBack {
 		return nil
 	}
 	h := port.Harm{
