@@ -39,7 +39,8 @@ type storedLeafChecks struct {
 // their earlier checks, unless that part only waits for the boot. isNew is false if the journal needs no update.
 func encodeChecks(j journalReader, p *plan.Plan, revision int, failed map[string]bool) (text string, isNew bool, err error) {
 	was, err := state.ChecksRow.Of(p.Name).Text(j)
-	hasNone := was == "" && len(p.AllChecks)+len(p.WaitsForBoot) == 0 && p.PolicyAt("").IgnoreChecks == ""
+	ownPatterns := leavesWithOwnPatterns(p)
+	hasNone := was == "" && len(p.AllChecks)+len(p.WaitsForBoot)+len(ownPatterns) == 0 && p.PolicyAt("").IgnoreChecks == ""
 	isChosenPart := p.LeftOut != nil && (len(p.WaitsForBoot) == 0 || len(p.LeftOut.Targets)+len(p.LeftOut.Excludes) > 0)
 	isPart := isChosenPart || len(p.Unplanned) > 0
 	if err != nil || hasNone || revision == 0 {
@@ -71,11 +72,21 @@ func encodeChecks(j journalReader, p *plan.Plan, revision int, failed map[string
 		return "", false, err
 	}
 	// Store the policy even without checks, because golem status needs its ignore_checks patterns.
-	if policy := p.PolicyAt(""); len(recorded.Leaves) == 0 && policy.IgnoreChecks != "" {
-		recorded.Leaves = []storedLeafChecks{{Path: p.Name, Policy: policy}}
+	if policy := p.PolicyAt(""); len(ownPatterns) > 0 || (len(recorded.Leaves) == 0 && policy.IgnoreChecks != "") {
+		recorded.Leaves = slices.Concat([]storedLeafChecks{{Path: p.Name, Policy: policy}}, recorded.Leaves, ownPatterns)
 	}
 	body, err := json.Marshal(recorded)
 	return string(body), err == nil && string(body) != was, err
+}
+
+// leavesWithOwnPatterns returns the declared leaves whose policy adds to the scroll's ignore_checks, without their checks.
+func leavesWithOwnPatterns(p *plan.Plan) (all []storedLeafChecks) {
+	for _, leaf := range p.Leaves {
+		if !leaf.Gone && !leaf.GoesOn && leaf.Policy.IgnoreChecks != p.PolicyAt("").IgnoreChecks {
+			all = append(all, storedLeafChecks{Path: leaf.Path, Policy: leaf.Policy})
+		}
+	}
+	return all
 }
 
 // waitingAfter returns the glyphs that wait for the first apply after running p. Some leaves keep their earlier ones.

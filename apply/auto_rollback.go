@@ -191,7 +191,7 @@ func (rc *recoverer) rollBackPending(snap *state.Snapshot, p *plan.Pending) (*Re
 	all = slices.DeleteFunc(all, func(s *state.Step) bool { return !isToUndo(s) && !wasUndoneAfterRun(s) })
 	steps := slices.DeleteFunc(slices.Clone(all), wasUndoneAfterRun)
 	rc.backups = nil
-	u := &undoRequest{steps: steps, cause: causeOfPending(p)}
+	u := &undoRequest{steps: steps, cause: causeOfPending(p), runBegan: was.Run.Started}
 	failed, err := rc.undoEarlierRun(context.Background(), snap, p.Lineage, u)
 	if err != nil {
 		return nil, err
@@ -207,7 +207,7 @@ func (rc *recoverer) rollBackPending(snap *state.Snapshot, p *plan.Pending) (*Re
 			r.Stays = append(r.Stays, rc.host.Secrets.RedactMessage(stays))
 		}
 	}
-	for _, text := range u.describeFailedReruns() { // nobody may be watching, so the history gets them, too
+	for _, text := range u.describeNotInEffect() { // nobody may be watching, so the history gets them, too
 		r.Stays, r.Leaves[0].Failures = append(r.Stays, rc.host.Secrets.RedactMessage(text)), append(r.Leaves[0].Failures, text)
 	}
 	if u.cause != causeFailedAfterReboot { // the Rebooter runs the checks itself, after a second reboot

@@ -7,10 +7,12 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/lists"
 	"golem/plan"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/due"
 	"golem/reconcilers/verify/effect"
+	"golem/scrolls"
 	"golem/state"
 )
 
@@ -31,6 +33,18 @@ func (e *engine) startMonitor(ctx context.Context) error {
 	return nil
 }
 
+// ignoredByUndo returns the patterns of ignore_checks in the host's policy and in a revision, if the run is a rollback or a destroy.
+func ignoredByUndo(o Options, revision int) (patterns []string, err error) {
+	if (o.Back == nil && !o.Destroy) || revision == 0 {
+		return nil, nil
+	}
+	leaves, err := readLeafChecks(o.Journal, o.Lineage, revision)
+	for _, leaf := range leaves {
+		patterns = append(patterns, leaf.Policy.IgnoredChecks()...)
+	}
+	return lists.Union(scrolls.PolicyAt(o.Policies, "").IgnoredChecks(), patterns), err
+}
+
 // checkUnitLogs fails if a unit that the leaf started or reloaded has logged that it rejects a changed file.
 func (x *executor) checkUnitLogs(ctx context.Context) error {
 	if key, err := x.monitor.CheckUnits(ctx); err != nil {
@@ -44,6 +58,8 @@ func (e *engine) reportEffects(ctx context.Context) {
 	r, result := e.report, e.monitor.Result(context.WithoutCancel(ctx), e.guard.requiresRollback())
 	r.NotInEffect = append(r.NotInEffect, result.NotInEffect...)
 	e.reportLeftTriggers(context.WithoutCancel(ctx))
+	e.dropQueuedFindings(context.WithoutCancel(ctx))
+	r.mustBeInEffect = !e.Destroy && (e.Back != nil || e.plan.Forecast().HasScroll) && e.plan.Upgrade == nil
 	r.LoggedErrors, r.Ports = result.LoggedErrors, result.Ports
 	if result.PendingChanged {
 		e.writer.enqueue(func(tx *state.Tx) error { return state.NotInEffectRow.SetText(tx, result.Pending) })
@@ -70,6 +86,18 @@ func (e *engine) reportLeftTriggers(ctx context.Context) {
 		reason := fmt.Sprintf("%s was not %s, because the leaf with its trigger, %s, is not done. The next apply does that.", unit, pastTense[t.Action], t.Leaf)
 		r.NotInEffect = append(r.NotInEffect, effect.Finding{Key: r.secrets.Redact(causes[at].Key), Unit: unit, Reason: reason})
 	}
+}
+
+// failedEffects returns the findings for which an apply or a rollback exits 3.
+func (r *Report) failedEffects() []effect.Finding {
+	return slices.DeleteFunc(slices.Clone(r.NotInEffect), func(f effect.Finding) bool { return !f.Fails || !r.mustBeInEffect })
+}
+
+// IsOnlyNotInEffect reports whether a run fails only for changes that golem status lists by itself, until a service loads them.
+func (r *Report) IsOnlyNotInEffect() bool {
+	failed := r.failedEffects()
+	hasOtherFailure := r.outcome() != Settled || len(r.Worse)+len(r.Broken) > 0
+	return len(failed) > 0 && !hasOtherFailure && !slices.ContainsFunc(failed, func(f effect.Finding) bool { return !f.IsInStatus })
 }
 
 // writeEffects writes the ports that changed, the errors that units logged, and the changes that are not in effect.

@@ -168,9 +168,13 @@ func (pl *planner) refreshReconcilers(ctx context.Context, w *port.World, snap *
 // buildPlan calls plan.Make, and sets up pl.world for the execution. With Options.Try it then runs eligible commands in
 // a sandbox, and plans again with their results.
 func (pl *planner) buildPlan(ctx context.Context, w *port.World, snap *state.Snapshot, target *revisions.Target) error {
+	ignored, err := ignoredByUndo(pl.Options, snap.Revision(pl.Lineage))
+	if err != nil {
+		return err
+	}
 	p, err := plan.Make(plan.Input{
-		Context: ctx,
-		Scroll:  pl.Scroll, Policies: pl.Policies, Lineage: pl.Lineage, Source: pl.Run.Source, Host: pl.HostName, Snapshot: snap, World: w,
+		Context: ctx, Ignored: ignored,
+		Scroll: pl.Scroll, Policies: pl.Policies, Lineage: pl.Lineage, Source: pl.Run.Source, Host: pl.HostName, Snapshot: snap, World: w,
 		NoObserve: pl.NoObserve, Choice: pl.Choice, Back: target.Back(), History: pl.Journal,
 	})
 	if err != nil {

@@ -38,6 +38,7 @@ type Recovered struct {
 	Notes []string `json:"notes,omitempty"`
 
 	hasFailedMove bool
+	lacksEffect   bool // a restored file is not in effect
 	hasIdleScript bool // the `undo` of a command has left the command's result
 	health        healthAfterUndo
 	rollback      *Returned // the rollback of the whole run; nil for none
@@ -229,7 +230,7 @@ func (rc *recoverer) retryFailedUndos(ctx context.Context, snap *state.Snapshot,
 			}
 		}
 		if r != nil {
-			r.UndoComplete, r.Stays = r.UndoComplete && u.isComplete(), append(r.Stays, u.describeFailedReruns()...)
+			r.UndoComplete, r.Stays = r.UndoComplete && u.isComplete(), append(r.Stays, u.describeNotInEffect()...)
 		}
 	}
 	return r, nil
@@ -258,7 +259,7 @@ func (r *Recovered) addUndo(u *undoRequest) {
 			}
 		}
 	}
-	r.Stays = append(r.Stays, u.describeFailedReruns()...)
+	r.Stays, r.lacksEffect = append(r.Stays, u.describeNotInEffect()...), r.lacksEffect || len(u.notInEffect) > 0
 }
 
 func describeRecovery(dead *state.Dead, undone crashUndo) *Recovered {
@@ -282,14 +283,15 @@ func describeRecovery(dead *state.Dead, undone crashUndo) *Recovered {
 
 func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05Z") }
 
-// NeedsAttention reports whether the recovery left broken checks, kept an unchecked upgrade, ran an undo script without effect,
+// NeedsAttention reports whether the recovery left broken checks, kept an unchecked upgrade, made an undo without effect,
 // or finished a rollback of data that failed. r may be nil.
 func (r *Recovered) NeedsAttention() bool {
 	if r == nil {
 		return false
 	}
 	isUnchecked := func(l state.LeafOutcome) bool { return l.Outcome == Kept && l.UndoComplete != nil }
-	return len(r.Worse) > 0 || r.hasIdleScript || r.hasFailedMove || slices.ContainsFunc(r.Leaves, isUnchecked)
+	isUndoIncomplete := r.hasIdleScript || r.hasFailedMove || r.lacksEffect
+	return len(r.Worse) > 0 || isUndoIncomplete || slices.ContainsFunc(r.Leaves, isUnchecked)
 }
 
 // Sentence describes the recovery for users.

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"time"
 
 	"golem/plan"
 	"golem/plan/firstboot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/due"
+	"golem/reconcilers/verify/effect"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -42,7 +44,7 @@ func (rc *recoverer) undoEarlierRun(ctx context.Context, snap *state.Snapshot, l
 	w.Due.BeforeAction = func(unit *due.Unit) error { return notes.journalNote(unit, crashed) }
 	defer rc.unitActions.add(w.Due)
 
-	undoer := newUndoer(w, store, rc.writer, rc.retrier)
+	undoer, began := newUndoer(w, store, rc.writer, rc.retrier), time.Now()
 	if err := undoer.restoreSteps(ctx, u); err != nil {
 		return nil, err
 	}
@@ -53,6 +55,9 @@ func (rc *recoverer) undoEarlierRun(ctx context.Context, snap *state.Snapshot, l
 		rc.startNotedUnits(w, crashed, u)
 	}
 	if err := undoer.finish(ctx, u); err != nil {
+		return nil, err
+	}
+	if err := rc.examineZones(ctx, w, u, began); err != nil {
 		return nil, err
 	}
 	closeRunning(ctx, w, w.Due.Units())
@@ -67,6 +72,24 @@ func (rc *recoverer) undoEarlierRun(ctx context.Context, snap *state.Snapshot, l
 	}
 	rc.writer.enqueue(func(tx *state.Tx) error { return stored.journalAfterUndo(tx, ended, u.failedTriggers) })
 	return u.failedTriggers, nil
+}
+
+// examineZones records the zones that BIND goes on serving although an undo has restored their files.
+func (rc *recoverer) examineZones(ctx context.Context, w *port.World, u *undoRequest, began time.Time) error {
+	steps := u.undoneSteps()
+	if len(steps) == 0 {
+		return nil
+	}
+	stored, err := state.NotInEffectRow.Text(rc.journal)
+	if err != nil {
+		return err
+	}
+	zones, pending := effect.Undo{Steps: steps, RunBegan: u.runBegan, Began: began}.UnloadedZones(ctx, w, stored)
+	if len(zones) > 0 {
+		u.notInEffect = append(u.notInEffect, zones...)
+		rc.writer.enqueue(func(tx *state.Tx) error { return state.NotInEffectRow.SetText(tx, pending) })
+	}
+	return nil
 }
 
 // refire fires the triggers that the undone steps had requested. An error comes from the journal.

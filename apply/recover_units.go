@@ -74,7 +74,7 @@ func (rc *recoverer) undoCrashedRun(ctx context.Context, snap *state.Snapshot) (
 		return result, err
 	}
 	undo := func(snap *state.Snapshot, steps []*state.Step) ([]failedTrigger, error) {
-		u := &undoRequest{steps: steps, cause: causeCrash, hasRebooted: dead.Run.BootID != "" && dead.Run.BootID != rc.host.BootID()}
+		u := &undoRequest{steps: steps, cause: causeCrash, runBegan: dead.Run.Started, hasRebooted: dead.Run.BootID != "" && dead.Run.BootID != rc.host.BootID()}
 		result.undos = append(result.undos, u)
 		return rc.undoEarlierRun(ctx, snap, dead.Run.Lineage, u)
 	}

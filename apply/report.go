@@ -69,16 +69,17 @@ type Report struct {
 
 	Plan *plan.Plan `json:"-"`
 
-	leafByPath    map[string]*LeafReport
-	needs         needsGraph
-	unitActions   unitActions
-	removalByKey  map[scrolls.Key]*GlyphReport
-	undoneKeys    map[scrolls.Key]bool // the keys whose change of an earlier run was undone
-	approvedAt    time.Time
-	secrets       *scrolls.Secrets // the values to redact; nil in a report that Run did not create
-	isCommitted   bool             // the journal has the run's revision
-	wroteNothing  bool             // neither the host nor the journal changed
-	rebootReasons []string
+	leafByPath     map[string]*LeafReport
+	needs          needsGraph
+	unitActions    unitActions
+	removalByKey   map[scrolls.Key]*GlyphReport
+	undoneKeys     map[scrolls.Key]bool // the keys whose change of an earlier run was undone
+	approvedAt     time.Time
+	secrets        *scrolls.Secrets // the values to redact; nil in a report that Run did not create
+	mustBeInEffect bool             // the run is an apply or a rollback
+	isCommitted    bool             // the journal has the run's revision
+	wroteNothing   bool             // neither the host nor the journal changed
+	rebootReasons  []string
 	// lacksOnlySources is true if an upgrade is partial only because it left out apt sources or packages.
 	lacksOnlySources  bool
 	isOnlyStillBroken bool // see IsOnlyStillBroken
@@ -404,12 +405,12 @@ func (r *Report) finish(revision int, at time.Time) {
 	r.Elapsed = at.Sub(r.approvedAt).Seconds()
 	r.Revision, r.Outcome, r.isCommitted = revision, r.outcome(), true
 	// Only the report becomes partial. The revision stays settled, so that a later rollback does not skip it.
-	if r.Outcome == Settled && len(r.Worse) > 0 {
+	if r.Outcome == Settled && len(r.Worse)+len(r.failedEffects()) > 0 {
 		r.Outcome = outcomePartial
 	}
 }
 
-// Partial reports whether a leaf did not succeed, or the run broke a check.
+// Partial reports whether a leaf did not succeed, the run broke a check, or a change is not in effect.
 func (r *Report) Partial() bool { return r.Outcome != Settled && !r.lacksOnlySources }
 
 // Closed takes the error from closing the journal, and wraps it in a TouchedError if the run has changed the host.

@@ -131,6 +131,9 @@ func (r *Report) HostRun() HostRun {
 		Type: r.Type, Name: r.Name, Host: r.Host, Revision: r.Revision, Outcome: r.Outcome, Elapsed: r.Elapsed, Leaves: r.Leaves,
 		UndoComplete: new(r.UndoComplete), Worse: r.Worse, RolledBackFor: r.RolledBackFor, Broken: r.Broken, Upgrade: r.Upgrade,
 	})
+	for _, f := range r.failedEffects() {
+		run.Failures = append(run.Failures, HostFailure{Key: f.Key, Cause: "not in effect: " + f.Reason})
+	}
 	return run
 }
 

@@ -26,8 +26,18 @@ func (e *engine) markQueuedUnits(ctx context.Context) {
 				u.Text, u.Restarts = a.Verb+" queued until after this report; nobody watches it", 0
 			}
 		}
-		r.NotInEffect = slices.DeleteFunc(r.NotInEffect, func(n effect.Finding) bool { return slices.Contains(units, n.Unit) })
 	}
+}
+
+// dropQueuedFindings drops the findings about units whose stop or restart waits until golem has ended.
+func (e *engine) dropQueuedFindings(ctx context.Context) {
+	if len(e.report.NotInEffect) == 0 {
+		return
+	}
+	queued, _ := systemd.Queued(ctx, e.Host) // markQueuedUnits reports the error
+	e.report.NotInEffect = slices.DeleteFunc(e.report.NotInEffect, func(f effect.Finding) bool {
+		return slices.ContainsFunc(queued, func(a port.QueuedAction) bool { return a.Unit == f.Unit || slices.Contains(a.Along, f.Unit) })
+	})
 }
 
 // triggeredEvent returns the event for a trigger's action, which has happened or is queued.

@@ -226,6 +226,8 @@ func (r *Report) summary(out *plan.Printer) string {
 	}
 	if len(r.Worse) > 0 {
 		text += ". The host is worse than before"
+	} else if len(r.failedEffects()) > 0 && outcome != RolledBack {
+		text += ". Not all of that is in effect"
 	}
 	return head(word) + strings.TrimPrefix(strings.Join(plan.Wrap(text+".", out.Columns(0)), "\n"), word)
 }

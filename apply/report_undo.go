@@ -20,7 +20,7 @@ import (
 
 // addUndoResult reports each step that was not undone completely.
 func (r *Report) addUndoResult(u *undoRequest) {
-	r.addFailedReruns(u.failedReruns...)
+	r.addFailedReruns(u.notInEffect...)
 	for _, s := range u.steps {
 		switch {
 		case u.irreversible[s] != nil:

@@ -25,16 +25,28 @@ type loggedTrigger struct {
 	Key    scrolls.Key `json:"key"`
 	Action string      `json:"action"`
 	On     []string    `json:"on"`
+	// Leaf and Unit are set for a trigger that golem has inferred, since no glyph has it.
+	Leaf string `json:"leaf,omitempty"`
+	Unit string `json:"unit,omitempty"`
 }
 
 func newTriggerLog(p *plan.Plan, ties *leafTies) (log triggerLog) {
 	if len(p.Triggers) > 0 && len(p.Leaves) > 1 {
 		log.Ties = ties
 	}
-	for _, t := range p.Triggers {
-		log.Triggers = append(log.Triggers, loggedTrigger{t.Glyph.Key, t.Action, t.On})
-	}
+	log.Triggers = logTriggers(p)
 	return log
+}
+
+func logTriggers(p *plan.Plan) (all []loggedTrigger) {
+	for _, t := range p.Triggers {
+		logged := loggedTrigger{Key: t.Glyph.Key, Action: t.Action, On: t.On}
+		if t.IsInferred {
+			logged.Leaf, logged.Unit = t.Leaf, t.Resource
+		}
+		all = append(all, logged)
+	}
+	return all
 }
 
 func (r *runRecord) storeTriggers(tx *state.Tx) error {
@@ -103,7 +115,9 @@ func (log triggerLog) triggersOf(snap *state.Snapshot, glyphs []state.Applied) (
 		return plan.Trigger{Trigger: t, Leaf: a.Leaf, Glyph: a.Glyph, Sort: a.Sort, Resource: a.Resource}
 	}
 	for _, t := range log.Triggers {
-		if i := slices.IndexFunc(glyphs, func(a state.Applied) bool { return a.Key == t.Key }); i >= 0 {
+		if t.Unit != "" {
+			logged = append(logged, plan.InferredTrigger(t.Leaf, t.Unit, port.Trigger{Action: t.Action, On: t.On}))
+		} else if i := slices.IndexFunc(glyphs, func(a state.Applied) bool { return a.Key == t.Key }); i >= 0 {
 			logged = append(logged, of(glyphs[i], port.Trigger{Action: t.Action, On: t.On}))
 		} else if a, isManaged := snap.InForce(t.Key); isManaged { // the run was about to share another scroll's key
 			logged = append(logged, of(a, port.Trigger{Action: t.Action, On: t.On}))

@@ -20,6 +20,9 @@ func (x *executor) runTriggers(ctx context.Context, leaf string, done *[]*state.
 			return err
 		}
 	}
+	if err := x.inferTriggers(ctx); err != nil {
+		return err
+	}
 	fire := x.plan.Waiting(x.triggers.Queue, leaf, false)
 	if len(fire) > 0 || x.triggers.hasDueChecks(leaf) {
 		if err := x.fireAll(ctx, fire, done); err != nil {

@@ -29,6 +29,7 @@ type undoRequest struct {
 	finishedSteps int
 	// hasRebooted reports that the host booted after the run died.
 	hasRebooted bool
+	runBegan    time.Time // of the run that made the steps; zero if that is not known, or is the present run
 
 	// A step is in at most one of these maps. Steps in none of them were undone.
 	failed       undoFailures          // the undo failed, and is tried again later
@@ -37,7 +38,7 @@ type undoRequest struct {
 
 	redone []*state.Step // those of the irreversible steps that the undo applied again, oldest first
 
-	failedReruns   []effect.Finding // the removed commands that failed on the restored files
+	notInEffect    []effect.Finding // the removed commands that failed on the restored files, and the zones that BIND declines
 	failedTriggers []failedTrigger
 
 	watch *sharedWatch // of the units that the undo and its triggers have started

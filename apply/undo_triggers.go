@@ -90,7 +90,7 @@ func (r refiring) run() {
 func (u *undoRequest) recordRerun(g *scrolls.Glyph, err error) {
 	maps.DeleteFunc(u.leftovers, func(s *state.Step, _ error) bool { return keyOfStep(s) == g.Key })
 	if err != nil {
-		u.failedReruns = append(u.failedReruns, failedRerun(g, err))
+		u.notInEffect = append(u.notInEffect, failedRerun(g, err))
 	}
 }
 
@@ -98,12 +98,12 @@ func (u *undoRequest) recordRerun(g *scrolls.Glyph, err error) {
 func failedRerun(g *scrolls.Glyph, err error) effect.Finding {
 	line := port.TypeOfGlyph(g).Scripts.Line(g)
 	reason := fmt.Sprintf("It did not load the restored files (%s). Correct that, then run: %s", firstLineOf(err), line)
-	return effect.Finding{Key: string(g.Key), Reason: reason, Fix: line}
+	return effect.Finding{Key: string(g.Key), Reason: reason, Fix: line, Fails: true}
 }
 
-// describeFailedReruns returns "key: reason" for each command that failed when the undo ran it on the restored files.
-func (u *undoRequest) describeFailedReruns() (all []string) {
-	for _, f := range u.failedReruns {
+// describeNotInEffect returns "key: reason" for each restored file that is not in effect.
+func (u *undoRequest) describeNotInEffect() (all []string) {
+	for _, f := range u.notInEffect {
 		all = append(all, f.Key+": "+f.Reason)
 	}
 	return all

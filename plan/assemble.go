@@ -11,6 +11,7 @@ import (
 // schedules the triggers that they cause.
 func (pl *planner) assembleLeaves() {
 	pl.plan.Leaves = pl.orderLeafParts()
+	pl.addInferredTriggers()
 	pl.openQueue()
 	for _, leaf := range pl.plan.Leaves {
 		planned := leaf.Turns

@@ -1,10 +1,13 @@
 package plan
 
 import (
+	"errors"
 	"strings"
 
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/triggers"
 	"golem/reconcilers/verify/effect"
+	"golem/scrolls"
 	"golem/state"
 )
 
@@ -15,13 +18,27 @@ func (p *Plan) Forecast() *effect.Forecast { return p.forecast }
 // earlier run changed a watched file before the trigger was declared, and the service has not loaded the file since.
 func (pl *planner) addOverdueTriggers() {
 	isEditable := pl.Back == nil && len(pl.Scroll.Leaves) > 0 && pl.Scroll.Source != "golem try"
-	forecast := effect.NewForecast(pl.World, pl.snap.NotInEffect, pl.plan.PolicyAt("").IgnoredChecks(), isEditable)
+	forecast := effect.NewForecast(pl.World, pl.snap.NotInEffect, effect.Run{
+		Lineage: pl.Lineage, HasScroll: isEditable, IsRollback: pl.Back != nil, Ignored: pl.ignoredFor,
+	})
 	pl.plan.forecast = forecast
 	for _, t := range pl.plan.Triggers {
+		forecast.AddWritten(effect.WrittenTrigger{Watch: triggers.Of(t.Trigger, t.Glyph), Resource: t.Resource})
 		if !t.Left && !t.Removed && forecast.IsOverdue(pl.Context, pl.World, t.Trigger, t.Glyph, t.Resource) {
 			pl.carryOverPending(state.Due{Lineage: pl.Lineage}, t.Leaf, t.Name())
 		}
 	}
+}
+
+// ignoredFor returns the patterns of ignore_checks that hold in the leaf of a declared or leaving glyph.
+func (pl *planner) ignoredFor(key scrolls.Key) []string {
+	leaf := ""
+	if at, isDeclared := pl.sourcePositions[key]; isDeclared {
+		leaf = pl.allGlyphs[at].Leaf
+	} else if was := pl.applied[key]; was != nil {
+		leaf = was.Leaf
+	}
+	return append(pl.plan.PolicyAt(leaf).IgnoredChecks(), pl.Ignored...)
 }
 
 // forecastOmittedTriggers tells the forecast of the omitted commands, and of the omitted restarts of running system units.
@@ -43,8 +60,9 @@ func (pl *planner) forecastOmittedTriggers() {
 	}
 }
 
-// warnNotInEffect lists the changed files that no service will load, or that the program they configure ignores.
-func (pl *planner) warnNotInEffect() {
+// forecastEffects lists the changed files that no service will load, or that their reader ignores. It returns a Refusal for each of
+// them that is certain, joined, or nil.
+func (pl *planner) forecastEffects() error {
 	p := pl.plan
 	for _, leaf := range p.leavesAndCleanup() {
 		for _, t := range leaf.Turns {
@@ -56,7 +74,13 @@ func (pl *planner) warnNotInEffect() {
 			}
 		}
 	}
-	p.NotInEffect = p.forecast.Findings(pl.Context, pl.World)
+	var harms []port.Harm
+	var refused []error
+	p.NotInEffect, harms = p.forecast.Findings(pl.Context, pl.World)
+	for _, h := range harms {
+		refused = append(refused, newRefusal(pl.Scroll, p.secrets, pl.allGlyphs[pl.sourcePositions[h.Key]], h))
+	}
+	return errors.Join(refused...)
 }
 
 // NotInEffect formats the "Not in effect" section of a plan or report, or returns "" if there are no findings. A

@@ -38,6 +38,8 @@ type Input struct {
 	NoObserve bool            // do not look for drift (--no-observe)
 	Choice    *Choice         // the selected part of the scroll; nil selects everything
 	Back      *Back           // the target of a rollback; nil for any other run
+	// Ignored has patterns of ignore_checks besides those of Scroll. An undo keeps to those of the revision that it undoes.
+	Ignored []string
 }
 
 // Back is the target of a rollback.
@@ -141,7 +143,7 @@ func Make(in Input) (*Plan, error) {
 			return nil, err
 		}
 	}
-	if err := pl.refuseHarms(); err != nil {
+	if err := errors.Join(pl.refuseHarms(), pl.forecastEffects()); err != nil {
 		return nil, err
 	}
 	pl.listJournalUpdates()
@@ -162,7 +164,6 @@ func Make(in Input) (*Plan, error) {
 	pl.warnOfBlockedPurges()
 	pl.warnOfHeldClaims()
 	pl.warnOfIneffectiveConfig()
-	pl.warnNotInEffect()
 	return pl.plan, nil
 }
 

@@ -25,6 +25,8 @@ type Trigger struct {
 	Shared bool
 	// Removed is true if the trigger fires although its glyph is removed.
 	Removed bool
+	// IsInferred is true if the scroll does not have the trigger; see infer.go.
+	IsInferred bool
 
 	// checkingLeaves is used if several leaves declare the same recursive directory. It lists the selected leaves that
 	// have their own "check" trigger for the directory. A change in such a leaf sets off only that leaf's trigger.
@@ -134,6 +136,7 @@ func (pl *planner) loadPending() {
 			continue
 		}
 		if !strings.HasPrefix(d.Name, checkPrefix) {
+			pl.restoreInferred(d)
 			if t := pl.plan.resolvePendingTrigger(d); t != nil {
 				pl.carryOverPending(d, t.Leaf, t.Name())
 			} else if pl.selection != nil {
@@ -157,10 +160,17 @@ func (pl *planner) loadPending() {
 
 // A dueBody is the state.Due.Body of a trigger.
 type dueBody struct {
-	// Glyph and Resource are set if a rollback removes the trigger's glyph.
+	// Glyph and Resource are set if a rollback removes the trigger's glyph. An inferred trigger has Resource, too.
 	Glyph    *scrolls.Glyph `json:"glyph,omitempty"`
 	Resource string         `json:"resource,omitempty"`
 	WasLive  bool           `json:"was_live,omitempty"`
+	Inferred *inferredBody  `json:"inferred,omitempty"`
+}
+
+// An inferredBody has the parts of an inferred trigger that a written one has in its scroll.
+type inferredBody struct {
+	Action string   `json:"action"`
+	On     []string `json:"on"`
 }
 
 // DueBody returns the data that a later run needs for t if this run ends early; nil if t's name is enough. See WasLive.
@@ -168,6 +178,9 @@ func (t Trigger) DueBody(isLive bool) json.RawMessage {
 	body := dueBody{WasLive: isLive}
 	if t.Removed && !t.firesOnUndeclare() {
 		body.Glyph, body.Resource = t.Glyph, t.Resource
+	}
+	if t.IsInferred {
+		body.Resource, body.Inferred = t.Resource, &inferredBody{t.Action, t.On}
 	}
 	if body == (dueBody{}) {
 		return nil

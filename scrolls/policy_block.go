@@ -121,9 +121,10 @@ func (r *policyReader) readScrollPolicy(body *hclsyntax.Body, path string, outer
 	switch {
 	case path == "":
 		policy = r.policyOf(body, outer)
-	case body == r.exprs.module.body: // ignore the run-wide on_worse and ignore_checks of an included module
+	case body == r.exprs.module.body: // ignore the run-wide settings of an included module
 		policy = r.policyOf(body, outer)
-		policy.OnWorse, policy.IgnoreChecks = outer.OnWorse, outer.IgnoreChecks
+		policy.OnWorse = outer.OnWorse
+		policy.IgnoreChecks, _ = innerPatterns(policy, outer)
 	default:
 		policy = r.innerPolicyOf(body, outer)
 	}
@@ -131,10 +132,28 @@ func (r *policyReader) readScrollPolicy(body *hclsyntax.Body, path string, outer
 	return policy
 }
 
+// innerPatterns returns the ignore_checks of a nested scroll or a module: the inherited patterns, and its own for effects. Any other
+// pattern holds for the whole run, and hasRunWide reports whether the policy adds one.
+func innerPatterns(own, inherited Policy) (joined string, hasRunWide bool) {
+	patterns := inherited.IgnoredChecks()
+	for _, pattern := range own.IgnoredChecks() {
+		switch {
+		case slices.Contains(patterns, pattern):
+		case strings.HasPrefix(pattern, "effect:"):
+			patterns = append(patterns, pattern)
+		default:
+			hasRunWide = true
+		}
+	}
+	return strings.Join(patterns, "\n"), hasRunWide
+}
+
 // innerPolicyOf is policyOf for a nested scroll. It rejects changes to the run-wide on_worse and ignore_checks.
 func (r *policyReader) innerPolicyOf(body *hclsyntax.Body, inherited Policy) Policy {
 	policy := r.policyOf(body, inherited)
-	differs := map[string]bool{"on_worse": policy.OnWorse != inherited.OnWorse, "ignore_checks": policy.IgnoreChecks != inherited.IgnoreChecks}
+	var hasRunWide bool
+	policy.IgnoreChecks, hasRunWide = innerPatterns(policy, inherited)
+	differs := map[string]bool{"on_worse": policy.OnWorse != inherited.OnWorse, "ignore_checks": hasRunWide}
 	for _, block := range body.Blocks {
 		if block.Type != "policy" {
 			continue

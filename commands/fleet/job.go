@@ -294,7 +294,7 @@ func (j *Job) RecordReport(r *apply.Report, held bool) (err error) {
 	o := &j.Outcome
 	o.Run, o.Ran, o.AwaitsConfirmation = new(r.HostRun()), r.Ran(), r.Ran() && r.Pending != nil
 	o.Undone, o.Reboots = o.Run.Undone, r.Reboots
-	o.LacksSources, o.NotInEffect = r.LacksOnlySources(), len(r.NotInEffect) > 0
+	o.LacksSources, o.NotInEffect, o.OnlyNotInEffect = r.LacksOnlySources(), len(r.NotInEffect) > 0, r.IsOnlyNotInEffect()
 	o.Scroll, o.Blocks, o.Retry, o.OnlyBlocked = r.Name, r.Blocks, r.Retry, r.IsOnlyBlocked()
 	if o.Ran {
 		o.OnlyWorse, o.Expected, o.Deletions = r.IsOnlyWorse(), r.ExpectedEffects(), r.Deletions

@@ -53,12 +53,13 @@ func (s *Session) Load(ctx context.Context, load LoadFunc) (*scrolls.Scroll, err
 
 // A Result is the result of one command of a Session.
 type Result struct {
-	Succeeded   bool
-	NotInEffect bool            // the run's report has a section "Not in effect"
-	Run         apply.HostRun   // zero unless the command was a run
-	Text        string          // the output, safe to print; of a run only the report
-	JSON        json.RawMessage // replaces Text if the Fleet's command has that format
-	Err         error           // the command's errors, or why it did not run
+	Succeeded         bool
+	NotInEffect       bool            // the run's report has a section "Not in effect"
+	IsOnlyNotInEffect bool            // the run has failed for nothing else
+	Run               apply.HostRun   // zero unless the command was a run
+	Text              string          // the output, safe to print; of a run only the report
+	JSON              json.RawMessage // replaces Text if the Fleet's command has that format
+	Err               error           // the command's errors, or why it did not run
 }
 
 // Run runs a command of golem with the scroll that load returns. load is nil if the command needs no scroll.
@@ -81,6 +82,7 @@ func (s *Session) Run(ctx context.Context, load LoadFunc, word string, flags ...
 		return r
 	}
 	r.Succeeded, r.NotInEffect, r.JSON = o.Code == exitOK, o.NotInEffect, o.jsonOutput()
+	r.IsOnlyNotInEffect = o.OnlyNotInEffect
 	if r.JSON == nil {
 		r.Text = sanitizeOutput(o.Stdout)
 	}

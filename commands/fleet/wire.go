@@ -222,6 +222,7 @@ type Outcome struct {
 	Run                *apply.HostRun `json:"Run,omitempty"`
 	Ran                bool           `json:"Ran,omitempty"`                // the run started to apply its plan
 	NotInEffect        bool           `json:"NotInEffect,omitempty"`        // the report lists a change that is not in effect
+	OnlyNotInEffect    bool           `json:"OnlyNotInEffect,omitempty"`    // the run has failed for nothing else
 	Undone             bool           `json:"Undone,omitempty"`             // a copy of Run.Undone, which Run's JSON omits
 	AwaitsConfirmation bool           `json:"AwaitsConfirmation,omitempty"` // the run is rolled back unless it is confirmed
 	Reboots            *plan.Reboots  `json:"Reboots,omitempty"`            // set if the plan includes a reboot, or the finished run needs one

@@ -36,6 +36,7 @@ const (
 	Failed   ProblemKind = "failed"
 	Drained  ProblemKind = "drained"
 	Harm     ProblemKind = "harm"
+	Effect   ProblemKind = "effect"
 	Drift    ProblemKind = "drift"
 
 	NotApplied ProblemKind = "not_applied"
@@ -47,7 +48,6 @@ const (
 	RolledBack     ProblemKind = "rolled_back"
 
 	Confirm   ProblemKind = "confirm"
-	Effect    ProblemKind = "effect"
 	Paused    ProblemKind = "paused"
 	Clock     ProblemKind = "clock"
 	OtherUnit ProblemKind = "host_unit"
@@ -58,8 +58,8 @@ const (
 )
 
 var kindsBySeverity = [...]ProblemKind{
-	NoAnswer, Undo, Waiting, Check, Unit, Failed, Drained, Harm, Drift, MissedRollback, NotApplied, Behind, Differs,
-	Confirm, Effect, Paused, RolledBack, Clock, OtherUnit, Reboot, KeptBack, Upgrade, Note,
+	NoAnswer, Undo, Waiting, Check, Unit, Failed, Drained, Harm, Effect, Drift, MissedRollback, NotApplied, Behind, Differs,
+	Confirm, Paused, RolledBack, Clock, OtherUnit, Reboot, KeptBack, Upgrade, Note,
 }
 
 func (k ProblemKind) rank() int { return slices.Index(kindsBySeverity[:], k) }

@@ -49,7 +49,11 @@ func (t *test) hasApplied() bool {
 
 // applyEarlier accepts a change that is not in effect, since the tested change may be its mend.
 func (t *test) applyEarlier(ctx context.Context) (outcome, error) {
-	r, _ := runEach(t.earlier, func(v *version) fleet.Result { return t.applyVersion(ctx, v) })
+	r, _ := runEach(t.earlier, func(v *version) fleet.Result {
+		r := t.applyVersion(ctx, v)
+		r.Succeeded = r.Succeeded || r.IsOnlyNotInEffect
+		return r
+	})
 	commit := fmt.Sprintf("commit %.8s", t.commit.ID)
 	return judge(r, commit+", "+changes(r), commit+" does not apply"), nil
 }
@@ -58,7 +62,7 @@ func (t *test) apply(ctx context.Context) (outcome, error) {
 	isWithoutEffect := false
 	r, scroll := runEach(t.current, func(v *version) fleet.Result {
 		r := t.applyVersion(ctx, v)
-		isWithoutEffect = r.Succeeded && r.NotInEffect
+		isWithoutEffect = r.NotInEffect && (r.Succeeded || r.IsOnlyNotInEffect)
 		r.Succeeded = r.Succeeded && !r.NotInEffect
 		return r
 	})

@@ -19,8 +19,8 @@ func TestTheBaseSystem(t *testing.T) {
 	m.Rules(
 		machine.Rule{Name: "ALineThatPAMOrCronRejectsIsRolledBack", Test: testRejectedLines},
 		machine.Rule{Name: "ACronJobDoesNotKeepAnAbsentUser", Test: testJobOfAbsentUser},
-		machine.Rule{Name: "ASettingThatDoesNothingIsWarnedOf", Test: testIdleSettings},
-		machine.Rule{Name: "AHostsLineThatCloudInitWillDropIsWarnedOf", Test: testHostsOfCloudInit},
+		machine.Rule{Name: "ASettingThatDoesNothingIsRefused", Test: testIdleSettings},
+		machine.Rule{Name: "AHostsLineThatCloudInitWillDropIsRefused", Test: testHostsOfCloudInit},
 		machine.Rule{Name: "AFileWaitsForItsCommand", Test: testFilesThatWait},
 		machine.Rule{Name: "TheKernelsValuesDecideAboutASysctlFile", Test: testSysctlValues},
 		machine.Rule{Name: "PAMAgreesWithItsCheck", Test: testPAMAgrees},
@@ -70,14 +70,16 @@ func testHostsOfCloudInit(_ *testing.T, m *machine.Machine) {
 		declare(m, "", glyphs...)
 		return plan(m)
 	}
-	planOf(hosts).warns("01_image.cfg sets manage_etc_hosts")
+	declare(m, "", hosts)
+	refused(m, "01_image.cfg sets manage_etc_hosts")
 	planOf(hosts, turnsOff).warns()
 
 	m.Write(userData, "#cloud-config\nmanage_etc_hosts: localhost\n")
 	m.Must("ln", "-s", "/var/lib/cloud/instances/one", "/var/lib/cloud/instance")
 	planOf(hosts).warns()
 	m.Write(userData, "#cloud-config\nmanage_etc_hosts: true\n")
-	planOf(hosts, turnsOff).warns(userData + " sets manage_etc_hosts")
+	declare(m, "", hosts, turnsOff)
+	refused(m, userData+" sets manage_etc_hosts")
 	planOf(hosts, line(template, "10.0.0.5 db")).warns()
 	planOf(hosts, file("/etc/cloud/cloud-init.disabled", "")).warns()
 }
@@ -92,9 +94,15 @@ func testIdleSettings(_ *testing.T, m *machine.Machine) {
 	declare(m, "", both, zone("Europe/Berln"), file("/etc/cron.d/job", "@yearly root date +%F\n"),
 		file("/etc/security/limits.d/app", ""), file("/etc/security/limits.d/b.conf", "daemon - nofiles 99\n"),
 		file("/usr/local/share/ca-certificates/office.pem", ""))
-	want := []string{`first "%"`, "must end in .conf", "nofiles", "must end in .crt", "127.0.1.1 web9", `mode = "0600"`, "Berln does not exist"}
-	plan(m).warns(want...)
-	apply(m, 0).warns(want...)
+	refused(m, `first "%"`, "must end in .conf", "nofiles", `path = "/usr/local/share/ca-certificates/office.crt"`, `mode = "0600"`, "Berln does not exist")
+
+	// The mistakes that an older golem has applied fail the status, and stop no run.
+	m.ApplyAsRelease(released)
+	apply(m, 0).warns()
+	harness.SaysAll(m.T, failingStatus(m).text, `first \"%\"`, "must end in .conf", "nofiles", "must end in .crt")
+	ask(m, 0, "report", machine.DestroySite...).warns()
+	declare(m, "", `hostname "web9" {}`)
+	apply(m, 0).warns("127.0.1.1 web9")
 	ask(m, 0, "report", machine.DestroySite...).warns()
 
 	declare(m, "", `file "`+crontab+`" {`+"\n mode = \"0600\"\n owner = \"daemon\"\n}", both, line("/etc/hosts", "127.0.1.1 web9"),
@@ -106,30 +114,31 @@ func testIdleSettings(_ *testing.T, m *machine.Machine) {
 // A waitingFile takes effect only with a command. Its text and its probe, a shell condition, have a version in place of <N>.
 type waitingFile struct{ path, text, byHand, probe string }
 
-// waits changes the file twice without a trigger. A person loads the first version, and the block from the warning the second.
+// waits changes the file twice without a trigger. A person loads the first version, which an older golem has applied, and the block
+// from the refusal the second.
 func (f waitingFile) waits(m *machine.Machine) {
 	for _, n := range []string{"1", "2"} {
 		fill := strings.NewReplacer("<N>", n).Replace
 		isInEffect := func() bool { return m.Run("sh", "-c", fill(f.probe)).Code == 0 }
 		glyph := fmt.Sprintf("file %q { content = %s }", f.path, fill(f.text))
 		declare(m, noWatch, glyph)
-		block := plan(m).warns(f.path).NotInEffect[0].Fix
-		apply(m, 0).warns(f.path)
-		status(m).warns(f.path)
-		if isInEffect() {
-			m.T.Fatalf("%s is in effect in spite of the warning", f.path)
-		}
 		if n == "1" {
+			m.ApplyAsRelease(released)
+			failingStatus(m).warns(f.path)
+			if isInEffect() {
+				m.T.Fatalf("%s is in effect in spite of the status", f.path)
+			}
 			m.Sh(f.byHand)
 		} else {
-			declare(m, noWatch, glyph, block)
+			declare(m, noWatch, glyph, refused(m, f.path))
 			plan(m).warns()
 			apply(m, 0).warns()
 		}
 		m.Until(f.path+" is in effect", isInEffect)
-		m.Until("status drops "+f.path, func() bool { return len(status(m).NotInEffect) == 0 })
+		m.Until("status drops "+f.path, func() bool { return m.Run("golem", "status").Code == 0 })
 	}
 	m.Destroy()
+	m.Sh(f.byHand + " || true; rm -r /var/lib/golem")
 }
 
 func testFilesThatWait(_ *testing.T, m *machine.Machine) {
@@ -182,8 +191,9 @@ func TestTheNetworksFilesWaitForTheirCommandAndATypoIsRolledBack(t *testing.T) {
 			m := machine.BootForChores(t)
 			m.Must("systemctl", "enable", "--now", c.unit)
 			declare(m, noWatch, file(c.path, c.typo))
-			plan(m).warns("--confirm-within proves nothing")
+			refused(m, c.path)
 			if c.typo != "" {
+				declare(m, noWatch+`ignore_checks = ["effect:*"]`, file(c.path, c.typo))
 				harness.SaysAll(t, apply(m, 3).warns().text, "config:"+name, c.path+":1")
 				m.Sh("test ! -e " + c.path)
 			}

@@ -50,17 +50,14 @@ func TestServersWithCertificates(t *testing.T) {
 		}
 	}
 
-	// A replaced certificate is not in effect, until the triggers are added.
+	// Without a trigger, golem reloads each server that names a replaced certificate.
 	declareAll("new", false)
-	harness.Says(t, plan(m).warns(units...).text, `reload_on = [\"/etc/ssl/private/nginx.pem\"]`)
-	apply(m, 0).warns(units...)
-	status(m).warns(units...)
-	declareAll("new", true)
+	harness.SaysAll(t, m.Plan(), "reload apache2", "reload haproxy", "reload nginx", "reload postfix")
 	apply(m, 0).warns()
 	serve("new")
 	status(m).warns()
 
-	// With the triggers, it is served at once.
+	// Written triggers do the same.
 	declareAll("old", true)
 	plan(m).warns()
 	apply(m, 0).warns()
@@ -71,8 +68,8 @@ func TestServersWithCertificates(t *testing.T) {
 	setting := fmt.Sprintf("entry \"interfaces\" {\npath = %q\nkey = \"inet_interfaces\"\nvalue = \"loopback-only\"\n}", mainCf)
 	m.Sh("rm -r /var/lib/golem")
 	declare(m, `stays_up = "3s"`, setting, `service "postfix" { reload_on = ["entry:`+mainCf+`"] }`)
-	harness.Says(t, apply(m, 0).warns("stop and start Postfix").text, "restart_on = ")
-	status(m).warns("systemctl restart postfix")
+	harness.Says(t, apply(m, 3).warns("stop and start Postfix").text, "restart_on = ")
+	failingStatus(m).warns("systemctl restart postfix")
 	harness.Says(t, m.Must("ss", "-Hltn", "sport", "25"), "0.0.0.0:25")
 	declare(m, noWatch, setting, `service "postfix" { restart_on = ["entry:`+mainCf+`"] }`)
 	apply(m, 0).warns()

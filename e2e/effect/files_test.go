@@ -2,6 +2,7 @@ package effect
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"golem/e2e/internal/harness"
@@ -15,8 +16,11 @@ func TestChangedFiles(t *testing.T) {
 	m := machine.Boot(t)
 	m.Must("systemctl", "start", "ssh")
 	m.Rules(
-		machine.Rule{Name: "TheLineToAddFiresOnce", Test: testLineToAdd},
-		machine.Rule{Name: "StatusListsAServiceUntilAnybodyReloadsIt", Test: testStatus},
+		machine.Rule{Name: "AnUnknownServerIsRefusedWithALineThatWorks", Test: testLineToAdd},
+		machine.Rule{Name: "AnOlderGolemsChangeFailsTheStatusUntilAnybodyReloads", Test: testStatus},
+		machine.Rule{Name: "AGuessedReaderOnlyWarns", Test: testGuessedReader},
+		machine.Rule{Name: "ARepairOfAnEditThatNoServiceHasLoadedIsInEffect", Test: testRepair},
+		machine.Rule{Name: "AServiceThatTheRunStartsGetsALaterFile", Test: testFirstStart},
 		machine.Rule{Name: "AnEnvironmentFileNeedsARestart", Test: testEnvironmentFile},
 		machine.Rule{Name: "TheAdviceKeepsReloadsApartFromRestarts", Test: testReloadsApartFromRestarts},
 		machine.Rule{Name: "TheReportGoesByWhatACommandDid", Test: testCommand},
@@ -34,47 +38,83 @@ func TestChangedFiles(t *testing.T) {
 
 func testLineToAdd(t *testing.T, m *machine.Machine) {
 	conf := toy(m, "once")
-	files := file(conf, "echo x >>/run/loads") + "\n" + file("/etc/once/conf.d/more.conf", "")
+	files := file(conf, "echo x >>/run/loads")
 	declare(m, noWatch, files)
-	line := plan(m).warns("once.service").NotInEffect[0].Fix
-	harness.Says(t, m.Apply("--quiet").Stdout, "was not reloaded")
+	declare(m, noWatch, files, refused(m, "once.service reads "+conf+" only at a reload"))
+	apply(m, 0).warns()
+	m.Settled()
 	if a := m.Apply("--quiet"); a.Stdout+a.Stderr != "" {
 		t.Errorf("a run with nothing to do says: %s%s", a.Stdout, a.Stderr)
 	}
-	plan(m).warns()
-	status(m).warns("once.service")
-	declare(m, noWatch, files, line)
-	apply(m, 0).warns()
-	m.Settled()
-	m.Apply()
 	m.Holds("/run/loads", "x\n")
 	status(m).warns()
 }
 
 func testStatus(t *testing.T, m *machine.Machine) {
 	var changed string
+	lastReload := func() string { return m.Must("systemctl", "show", "--property=ExecReload,InvocationID", "ssh") }
 	for i, reload := range []string{"systemctl reload ssh", "systemctl restart ssh", "kill -HUP $(cat /run/sshd.pid)"} {
 		changed = file(sshdConf, fmt.Sprintf("MaxAuthTries 1%d\n", i))
 		declare(m, noWatch, changed)
-		apply(m, 0).warns("ssh.service")
+		m.ApplyAsRelease(released)
+		before := lastReload()
+		harness.Says(t, m.Apply().Stdout, "No changes")
+		if after := lastReload(); after != before {
+			t.Errorf("the new golem alone has reloaded sshd:\n%s%s", before, after)
+		}
 		m.Must("systemctl", "daemon-reload")
-		harness.SaysAll(t, m.Golem(0, "status").Stdout, "not in effect", "→ systemctl reload ssh.service")
+		harness.SaysAll(t, m.Golem(3, "status").Stdout, "not in effect", "→ systemctl reload ssh.service")
 		m.Sh(reload + "; systemctl daemon-reload")
-		m.Until("status drops the service after "+reload, func() bool { return len(status(m).NotInEffect) == 0 })
+		m.Until("status drops the service after "+reload, func() bool { return m.Run("golem", "status").Code == 0 })
 	}
 	declare(m, noWatch, changed, triggered("ssh", "reload", sshdConf))
 	lacks(t, m.Plan(), "pending")
+}
+
+func testGuessedReader(_ *testing.T, m *machine.Machine) {
+	toy(m, "guess")
+	declare(m, noWatch, file("/etc/guess/conf.d/more.conf", ""))
+	plan(m).warns("guess.service may read")
+	apply(m, 0).warns("guess.service may read")
+	status(m).warns("guess.service")
+}
+
+func testRepair(_ *testing.T, m *machine.Machine) {
+	const env = "/etc/mended.env"
+	m.Write(env, "A=1\n")
+	toy(m, "mended", "EnvironmentFile="+env)
+	declare(m, noWatch, file(env, "A=1\n"))
+	apply(m, 0)
+	m.Sh("sleep 0.1; echo A=2 >" + env)
+	apply(m, 0).warns()
+	m.Sh("echo A=3 >" + env + "; sleep 0.1; systemctl restart mended")
+	apply(m, 3).warns("mended.service")
+	failingStatus(m).warns("systemctl restart mended.service")
+	m.Must("systemctl", "restart", "mended")
+	status(m).warns()
+}
+
+func testFirstStart(t *testing.T, m *machine.Machine) {
+	unit := func(name string) string {
+		return fmt.Sprintf("[Service]\nExecStart=/bin/sh -c 'cat /etc/%[1]s.conf >/run/%[1]s.loaded; exec sleep infinity'\n", name)
+	}
+	m.Unit("found.service", unit("found"))
+	starts := func(name string) string { return fmt.Sprintf("service %q { state = \"running\" }", name) }
+	declare(m, shortWatch, starts("found"), file("/etc/found.conf", "1\n"),
+		file("/etc/systemd/system/written.service", unit("written")), starts("written"), file("/etc/written.conf", "1\n"))
+	harness.Says(t, m.Plan(), "restart found.service")
+	apply(m, 0).warns()
+	m.Holds("/run/found.loaded", "1\n")
+	m.Holds("/run/written.loaded", "1\n")
+	declare(m, shortWatch, starts("found"), file("/etc/found.conf", "2\n"))
+	refused(m, "found.service reads /etc/found.conf only at a restart")
 }
 
 func testEnvironmentFile(_ *testing.T, m *machine.Machine) {
 	const env = "/etc/settings.env"
 	toy(m, "env", "EnvironmentFile=-"+env)
 	declare(m, noWatch, file(env, "A=1\n"), triggered("env", "reload", env))
-	plan(m).warns(`restart_on = ["` + env + `"]`)
-	apply(m, 0).warns("not restarted")
-	m.Settled()
-	m.Must("systemctl", "reload", "env")
-	status(m).warns("systemctl restart env.service")
+	refused(m, `restart_on = ["`+env+`"]`, "in the block of service:env.service")
 	declare(m, noWatch, file(env, "A=2\n"), triggered("env", "restart", env))
 	plan(m).warns()
 	apply(m, 0).warns()
@@ -86,8 +126,7 @@ func testReloadsApartFromRestarts(t *testing.T, m *machine.Machine) {
 	conf := toy(m, "both", "EnvironmentFile=-"+env)
 	files := func(version string) string { return file(env, "A="+version+"\n") + "\n" + file(conf, "# "+version) }
 	declare(m, noWatch, files("1"))
-	block := plan(m).warns("both.service").NotInEffect[0].Fix
-	harness.SaysAll(t, block, `reload_on = ["`+conf+`"]`, `restart_on = ["`+env+`"]`)
+	block := refused(m, `reload_on = ["`+conf+`"]`, `restart_on = ["`+env+`"]`)
 	declare(m, noWatch, files("1"), block)
 	apply(m, 0).warns()
 	declare(m, noWatch, file(env, "A=1\n"), file(conf, "# 2"), block)
@@ -95,7 +134,7 @@ func testReloadsApartFromRestarts(t *testing.T, m *machine.Machine) {
 	apply(m, 0).warns()
 }
 
-func testCommand(_ *testing.T, m *machine.Machine) {
+func testCommand(t *testing.T, m *machine.Machine) {
 	conf := toy(m, "scripted")
 	command := fmt.Sprintf("command \"load\" {\n run = [\"sh\", \"/root/script\"]\n triggered_by = [\"file:%s\"]\n}", conf)
 	m.Write("/root/script", "systemctl reload scripted")
@@ -104,31 +143,47 @@ func testCommand(_ *testing.T, m *machine.Machine) {
 	apply(m, 0).warns()
 	m.Write("/root/script", "true")
 	declare(m, noWatch, file(conf, "# 2"), command)
-	apply(m, 0).warns("scripted.service")
+	harness.Says(t, strings.Join(strings.Fields(m.ApplyFails(3)), " "), "Not all of that is in effect")
+	failingStatus(m).warns("scripted.service")
+	m.Must("systemctl", "reload", "scripted")
+	status(m).warns()
 }
 
 func testUnopened(_ *testing.T, m *machine.Machine) {
 	deaf, good := toy(m, "deaf", "ExecReload=", "ExecReload=/bin/true"), toy(m, "good")
 	declare(m, fullWatch, file(deaf, "# 1"), file(good, "# 1"), triggered("deaf", "reload", deaf), triggered("good", "reload", good))
-	apply(m, 0).warns("The reload of deaf.service did not open " + deaf)
+	apply(m, 3).warns("The reload of deaf.service did not open " + deaf)
 	m.Settled()
-	status(m).warns("systemctl restart deaf.service")
+	failingStatus(m).warns("systemctl restart deaf.service")
 	m.Must("systemctl", "reload", "deaf")
 	status(m).warns()
 }
 
 func testUndo(_ *testing.T, m *machine.Machine) {
 	conf := toy(m, "undone")
-	declare(m, noWatch, file(conf, "# 1"))
-	m.Apply()
+	version := func(n string) { declare(m, noWatch, file(conf, "# "+n), idleHandler(conf)) }
+	version("1")
+	apply(m, 3)
 	m.Must("systemctl", "reload", "undone")
-	declare(m, noWatch, file(conf, "# 2"))
-	m.Apply()
+	version("2")
+	apply(m, 3)
 	ask(m, 0, "report", "rollback", "--auto-approve").warns()
 	status(m).warns()
-	declare(m, "retry { max_attempts = 1 }", file(conf, "# 3"), `check "command" { run = ["false"] }`)
+	version("3")
+	apply(m, 3)
+	m.Must("systemctl", "reload", "undone")
+	ask(m, 3, "report", "rollback", "--auto-approve").warns("undone.service")
+	m.Must("systemctl", "reload", "undone")
+	declare(m, "retry { max_attempts = 1 }", file(conf, "# 4"), idleHandler(conf), `check "command" { run = ["false"] }`)
 	apply(m, 3).warns()
-	ask(m, 0, "report", machine.DestroySite...).warns("systemctl reload undone.service")
+	declare(m, noWatch+`ignore_checks = ["effect:undone"]`, file(conf, "# 1"))
+	m.Apply()
+
+	// When the glyph leaves, golem refuses nothing, and the status remembers the service.
+	declare(m, noWatch, file("/srv/other", ""))
+	apply(m, 0).warns("systemctl reload undone.service")
+	failingStatus(m).warns("undone.service")
+	m.Must("systemctl", "reload", "undone")
 	status(m).warns()
 }
 
@@ -138,12 +193,28 @@ func testIgnore(_ *testing.T, m *machine.Machine) {
 		declare(m, fmt.Sprintf("ignore_checks = [%q, \"effect:/etc/sysctl.d/x\"]", pattern), file(conf, "# "+pattern), file("/etc/sysctl.d/x", ""))
 		plan(m).warns()
 		apply(m, 0).warns()
+		status(m).warns()
 	}
 	declare(m, "", file(conf, "# new"))
-	apply(m, 0).warns("ignored.service")
-	declare(m, `ignore_checks = ["effect:ignored"]`, file(conf, "# new"))
+	m.ApplyAsRelease(released)
+	failingStatus(m).warns("ignored.service")
+
+	// The pattern of a leaf holds for that leaf alone.
+	const waits = `policy { ignore_checks = ["effect:ignored"] }`
+	leaves := func(first, second string) {
+		m.Declare("scroll \"a\" {\n" + first + "\n}\nscroll \"b\" {\n" + second + "\n}\n")
+	}
+	leaves(waits+"\n"+file("/srv/a", ""), file(conf, "# new"))
+	m.Apply()
+	failingStatus(m).warns("ignored.service")
+	leaves(file("/srv/a", ""), waits+"\n"+file(conf, "# new"))
 	m.Apply()
 	status(m).warns()
+	leaves(file("/srv/a", ""), waits+"\n"+file(conf, "# newer"))
+	apply(m, 0).warns()
+	leaves(waits+"\n"+file("/srv/a", ""), file(conf, "# newest"))
+	m.ApplyFails(3)
+	m.Holds(conf, "# newer")
 }
 
 func testStaleAfterUndo(_ *testing.T, m *machine.Machine) {
@@ -164,15 +235,19 @@ func testAdvice(_ *testing.T, m *machine.Machine) {
 	handled, foreign := toy(m, "handled"), toy(m, "foreign")
 	m.Write("/root/other/main.hcl", `service "foreign" { state = "running" }`)
 	m.Golem(0, "apply", "--auto-approve", "/root/other")
+	declare(m, noWatch, file(foreign, "# 1"))
+	block := refused(m, `service "foreign.service" { reload_on`)
+	declare(m, noWatch, file("/etc/systemd/system/dbus.service.d/a.conf", "[Service]\nNice=1\n"))
+	refused(m, "only at the next boot")
+
 	m.Unit("door.service", "[Service]\nExecStart=/bin/true\n")
 	m.Unit("door.socket", "[Socket]\nListenStream=7001\n")
 	m.Must("systemctl", "start", "door.socket")
-	declare(m, noWatch, file(handled, "# 1"), file(foreign, "# 1"),
+	declare(m, noWatch, file(handled, "# 1"), file(foreign, "# 1"), block,
 		fmt.Sprintf("command \"load\" {\n run = [\"true\", \"reload\"]\n triggered_by = [\"file:%s\"]\n}", handled),
 		file("/etc/systemd/system/handled.service.d/a.conf", "# why\n[Unit]\nAfter=network.target\n"),
-		file("/etc/systemd/system/dbus.service.d/a.conf", "[Service]\nNice=1\n"),
 		file("/etc/systemd/system/door.socket.d/a.conf", "[Socket]\nListenStream=\nListenStream=7002\n"))
-	apply(m, 0).warns("systemctl reload foreign.service", "systemctl reboot", "until restarted")
+	apply(m, 3).warns("until restarted")
 }
 
 func testTryAndOn(t *testing.T, m *machine.Machine) {
@@ -185,6 +260,10 @@ func testTryAndOn(t *testing.T, m *machine.Machine) {
 	m.Sh("mkdir -p /root/.ssh; cd /root/.ssh; ssh-keygen -qt ed25519 -N '' -f id_ed25519; cp id_ed25519.pub authorized_keys; " +
 		"echo StrictHostKeyChecking accept-new >config")
 	declare(m, noWatch, file(conf, "# 3"))
-	harness.SaysAll(t, m.Apply("--on", "127.0.0.1").Stdout, "does not reload", "was not reloaded", `reload_on = ["`+conf)
-	harness.Says(t, m.Golem(0, "--on", "127.0.0.1", "status").Stdout, "far.service has not been reloaded")
+	a := m.Golem(1, append(machine.ApplySite, "--on", "127.0.0.1")...)
+	harness.SaysAll(t, a.Stdout+a.Stderr, "only at a reload", `reload_on = ["`+conf)
+	declare(m, noWatch, file(conf, "# 3"), idleHandler(conf))
+	a = m.Golem(3, append(machine.ApplySite, "--on", "127.0.0.1")...)
+	harness.SaysAll(t, a.Stdout+a.Stderr, "does not reload", "was not reloaded")
+	harness.Says(t, m.Golem(3, "--on", "127.0.0.1", "status").Stdout, "far.service has not been reloaded")
 }

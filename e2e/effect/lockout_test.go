@@ -10,7 +10,7 @@ import (
 func TestLockOuts(t *testing.T) {
 	t.Parallel()
 	machine.Boot(t).Rules(
-		machine.Rule{Name: "ThePlanAndTheReportNameTheUserAndThePath", Test: testLockOut},
+		machine.Rule{Name: "TheRefusalNamesTheUserAndThePath", Test: testLockOut},
 		machine.Rule{Name: "ADirectoryOrADataFileCountsIfTheSettingsNameIt", Test: testNamedPaths},
 		machine.Rule{Name: "AGroupAGrantARootProcessOrANewUserKeepsAccess", Test: testKeptAccess},
 		machine.Rule{Name: "ANewFileThatTheReloadCannotReadIsNotInEffect", Test: testUnreadableNewFile},
@@ -35,9 +35,11 @@ func testLockOut(_ *testing.T, m *machine.Machine) {
 	declare(m, noWatch+`ignore_checks = ["effect:zones"]`, withMode("file", conf, "0600"))
 	plan(m).warns()
 	declare(m, noWatch, withMode("file", conf, "0600"))
-	plan(m).warns(warning)
-	apply(m, 0).warns(warning)
-	plan(m).warns()
+	declare(m, noWatch, fmt.Sprintf("file %q {\n%s}", conf, refused(m, warning)))
+	apply(m, 0).warns()
+	m.Must("runuser", "-u", "daemon", "cat", conf)
+	declare(m, noWatch+`ignore_checks = ["effect:zones"]`, withMode("file", conf, "0600"))
+	apply(m, 0).warns()
 	declare(m, noWatch, withMode("file", conf, "0400")) // this takes nothing more
 	apply(m, 0).warns()
 }
@@ -55,14 +57,10 @@ func testNamedPaths(_ *testing.T, m *machine.Machine) {
 		{"directory", "/srv/rules", "0700"},
 	} {
 		declare(m, noWatch, withMode(c.kind, c.path, c.mode))
-		plan(m).warns("who cannot read " + c.path + " with")
+		refused(m, "who cannot read "+c.path+" with")
 	}
 	declare(m, noWatch, withMode("file", "/etc/rules/README", "0600"), withMode("file", "/srv/rules/notes", "0600"), withMode("directory", "/srv/rules", "0711"))
 	plan(m).warns()
-
-	// The lock-out replaces the advice to restart the server.
-	declare(m, fullWatch, withMode("directory", "/etc/rules/more", "0700"), file("/etc/rules/more/b.yml", ""), `service "rules" { reload_on = ["/etc/rules"] }`)
-	apply(m, 0).warns("who cannot read /etc/rules/more with")
 }
 
 func testKeptAccess(_ *testing.T, m *machine.Machine) {
@@ -93,8 +91,8 @@ func testUnreadableNewFile(_ *testing.T, m *machine.Machine) {
 	}
 	const warning = "fresh.service has not loaded /etc/fresh/more/a.yml. It runs as the user daemon, who cannot read that file"
 	rules("0700")
-	apply(m, 0).warns(warning)
-	status(m).warns(warning)
+	apply(m, 3).warns(warning)
+	failingStatus(m).warns(warning)
 	rules("0755")
 	apply(m, 0).warns()
 	status(m).warns()

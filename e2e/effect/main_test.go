@@ -41,8 +41,35 @@ func ask(m *machine.Machine, code int, schema string, args ...string) document {
 	return d
 }
 
-func plan(m *machine.Machine) document   { return ask(m, 0, "plan", "plan", machine.Site) }
+func plan(m *machine.Machine) document { return ask(m, 0, "plan", "plan", machine.Site) }
+
+// status wants golem status to exit 0.
 func status(m *machine.Machine) document { return ask(m, 0, "status", "status") }
+
+// failingStatus wants golem status to exit 3.
+func failingStatus(m *machine.Machine) document { return ask(m, 3, "status", "status") }
+
+// refused wants the apply to be refused with some texts, and to change no file. It returns the first block to write, which is not
+// the policy.
+func refused(m *machine.Machine, texts ...string) (cure string) {
+	m.T.Helper()
+	m.Sh("touch /run/before-refusal")
+	output := m.ApplyFails(1)
+	harness.SaysAll(m.T, strings.Join(strings.Fields(output), " "), append(texts, "ignore_checks")...)
+	if changed := m.Must("find", "/etc", "-cnewer", "/run/before-refusal"); changed != "" {
+		m.T.Errorf("the refused run has changed:\n%s", changed)
+	}
+	cure, _, _ = strings.Cut(strings.Join(harness.Cures(m.T, output), "\n"), "  policy {")
+	return cure
+}
+
+// released is a golem that applies a change without its trigger.
+const released = "0f131158"
+
+// idleHandler is a triggered command that loads nothing, which golem finds out only after the run.
+func idleHandler(path string) string {
+	return fmt.Sprintf("command \"load\" {\n  run = [\"true\"]\n  triggered_by = [%q]\n}", path)
+}
 
 func apply(m *machine.Machine, code int) document {
 	m.T.Helper()

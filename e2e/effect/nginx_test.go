@@ -20,28 +20,31 @@ func TestNginx(t *testing.T) {
 
 	// The package starts nginx before golem writes the site.
 	declare(m, noWatch, nginx, listen(81))
-	harness.Says(t, fmt.Sprint(apply(m, 0).warns("nginx.service").Ports), "{nginx.service [80/tcp] []}")
-	m.Must("nginx", "-s", "reload")
-	m.Until("status sees the new workers", func() bool { return len(status(m).NotInEffect) == 0 })
+	harness.Says(t, m.Plan(), "reload nginx.service")
+	harness.Says(t, fmt.Sprint(apply(m, 0).warns().Ports), "{nginx.service [80/tcp")
+	m.Until("the site answers", func() bool { return m.Run("bash", "-c", machine.PageOf(81)).Code == 0 })
 
-	// None of these six files does anything.
+	// golem reloads two of these six files by itself, and the others would do nothing.
 	toy(m, "app")
-	declare(m, noWatch, nginx, file(sshdConf, "PasswordAuthentication no\n"), listen(82), file("/etc/cron.d/my.job", "* * * * * root true"),
-		file("/etc/sudoers.d/a.conf", "# none\n"), file("/etc/sysctl.d/x", "vm.swappiness = 1\n"),
-		file("/etc/systemd/system/app.service.d/limit.conf", "[Service]\nLimitNOFIL=5000\n"))
-	six := []string{"ssh.service", "nginx.service", `"app.service" { restart_on`, "newline", "sudo ignores", "must end in .conf"}
-	plan(m).warns(six...)
-	apply(m, 0).warns(append(six, "LimitNOFIL")...)
-	status(m).warns("ssh.service", "nginx.service", "app.service")
+	const limit = "/etc/systemd/system/app.service.d/limit.conf"
+	reloaded := file(sshdConf, "PasswordAuthentication no\n") + "\n" + listen(82)
+	declare(m, noWatch, nginx, reloaded, file("/etc/cron.d/my.job", "* * * * * root true"),
+		file("/etc/sudoers.d/a.conf", "# none\n"), file("/etc/sysctl.d/x", "vm.swappiness = 1\n"), file(limit, "[Service]\nLimitNOFIL=5000\n"))
+	refused(m, `"app.service" { restart_on`, "newline", "sudo ignores", "must end in .conf")
+	declare(m, noWatch, nginx, reloaded, file(limit, "[Service]\nLimitNOFIL=5000\n"), triggered("app", "restart", limit))
+	harness.SaysAll(t, m.Plan(), "reload ssh.service", "reload nginx.service")
+	apply(m, 3).warns("LimitNOFIL")
+	harness.Says(t, failingStatus(m).warns().text, "LimitNOFIL")
 
 	// A visitor asks for a missing page that is named like the changed file.
 	visit := strings.Replace(machine.PageOf(83), "GET /", "GET "+site, 1)
 	declare(m, fullWatch, nginx, listen(83), triggered("nginx", "reload", site), fmt.Sprintf(`check "command" { run = ["bash", "-c", %q] }`, visit))
-	harness.Says(t, fmt.Sprint(apply(m, 0).warns().quotes().Ports), "{nginx.service [83/tcp] [81/tcp]}")
+	harness.Says(t, fmt.Sprint(apply(m, 0).warns("systemctl restart app.service").quotes().Ports), "{nginx.service [83/tcp] [82/tcp]}")
 	harness.Says(t, m.Read("/var/log/nginx/error.log"), site)
+	m.Must("systemctl", "restart", "app")
 
 	// sshd has this port. The leaf fails each time, and nginx keeps the old site.
-	declare(m, fullWatch, nginx, listen(22), triggered("nginx", "reload", site))
+	declare(m, fullWatch, nginx, listen(22))
 	const refuses = "still could not bind()"
 	for attempt := range 2 {
 		harness.SaysAll(t, m.ApplyFails(3), "it rejects its new configuration", "bind() to 0.0.0.0:22 failed")
@@ -51,8 +54,8 @@ func TestNginx(t *testing.T) {
 
 	// A refusal that fails no leaf is not in effect, until a reload succeeds.
 	declare(m, fullWatch+`on_worse = "ignore"`, nginx, listen(22), triggered("nginx", "reload", site))
-	apply(m, 0).warns("It refused the reload")
-	harness.Says(t, status(m).text, "It refused the reload")
+	apply(m, 3).warns("It refused the reload")
+	harness.Says(t, failingStatus(m).text, "It refused the reload")
 	m.Until("nginx gives up", func() bool { return strings.Count(m.Read("/var/log/nginx/error.log"), refuses) > 2 })
 	declare(m, fullWatch, nginx, listen(84), triggered("nginx", "reload", site))
 	apply(m, 0).warns().quotes()

@@ -22,8 +22,8 @@ func testOmittedTriggers(t *testing.T, m *machine.Machine) {
 		t.Error("the destroy has restarted the unit")
 	}
 	m.Must("systemctl", "reload", "stays")
-	status(m).warns("stays.service has not been restarted")
-	harness.Says(t, m.Golem(0, "status").Stdout, "systemctl restart stays.service")
+	failingStatus(m).warns("stays.service has not been restarted")
+	harness.Says(t, m.Golem(3, "status").Stdout, "systemctl restart stays.service")
 	m.Must("systemctl", "restart", "stays")
 	status(m).warns()
 }
@@ -38,9 +38,9 @@ func testHandlerWithoutProgram(t *testing.T, m *machine.Machine) {
 	harness.SaysAll(t, m.Golem(0, "recover", "--unconfirmed").Stdout, "there is no such program", "Correct that, then run: "+program)
 	m.Apply("--again")
 	pid := m.PID("back")
-	ask(m, 0, "report", "rollback", "--auto-approve").warns("there is no such program). Correct that, then run: " + program)
+	ask(m, 3, "report", "rollback", "--auto-approve").warns("there is no such program). Correct that, then run: " + program)
 	if m.PID("back") == pid {
 		t.Error("the rollback has not restarted the unit")
 	}
-	status(m).warns()
+	failingStatus(m).warns() // for the failed rollback
 }

@@ -19,21 +19,23 @@ func TestATableOfPostfixMustBeBuilt(t *testing.T) {
 		connects = `check "command" { run = ["bash", "-c", "exec 3<>/dev/tcp/127.0.0.1/25; read -r <&3; journalctl --sync"] }`
 	)
 
+	// A table that nothing builds is refused.
+	declare(m, noWatch, file(source, "info@localhost root\n"), usesIt, postfix)
+	block := refused(m, source+".db, which this run does not build")
+
 	// If Postfix logs that it cannot open the table, the leaf fails.
-	declare(m, fullWatch, file(source, "info@localhost root\n"), usesIt, postfix, connects)
-	plan(m).warns(source + ".db, which this run does not build")
+	declare(m, fullWatch, file(source, "info@localhost root\n"), idleHandler(source), usesIt, postfix, connects)
 	harness.SaysAll(t, m.ApplyFails(3), "open database "+source+".db", "runs postmap")
 
 	// Otherwise the table is not in effect.
-	declare(m, noWatch+`ignore_checks = ["log:postfix"]`, file(source, "info@localhost root\n"), usesIt, postfix)
-	apply(m, 0).warns(source + ".db, which is missing")
-	m.Sh(status(m).warns(source + ".db, which is missing").NotInEffect[0].Fix)
+	declare(m, noWatch+`ignore_checks = ["log:postfix"]`, file(source, "info@localhost root\n"), idleHandler(source), usesIt, postfix)
+	apply(m, 3).warns(source + ".db, which is missing")
+	m.Sh(failingStatus(m).warns(source + ".db, which is missing").NotInEffect[0].Fix)
 	status(m).warns()
 
-	declare(m, noWatch, file(source, "info@localhost nobody\n"), usesIt, postfix)
-	plan(m).warns("this run does not build")
-	block := apply(m, 0).warns("is older than its source").NotInEffect[0].Fix
-	status(m).warns("is older than its source")
+	declare(m, noWatch, file(source, "info@localhost nobody\n"), idleHandler(source), usesIt, postfix)
+	apply(m, 3).warns("is older than its source")
+	failingStatus(m).warns("is older than its source")
 
 	// The suggested block builds the table, now and after each change.
 	for _, user := range []string{"nobody", "daemon"} {

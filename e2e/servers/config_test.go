@@ -72,7 +72,7 @@ func wantFault(m *machine.Machine, check, cause string) {
 }
 
 func declareFile(m *machine.Machine, path, text string) {
-	m.Declare(fmt.Sprintf("file %q { content = %q }\n", path, text))
+	m.Declare(mayWait + fmt.Sprintf("file %q { content = %q }\n", path, text))
 }
 
 func TestLogrotateFailsForATypoAndNotForALogThatIsStillMissing(t *testing.T) {
@@ -129,7 +129,7 @@ func TestCaddyWithJSONIsNotTested(t *testing.T) {
 
 func TestAFaultWithoutAFileNameQuotesNoSensitiveFile(t *testing.T) {
 	h := bootServer(t, "samba")
-	h.Declare(fmt.Sprintf("file %q {\n  content = %q\n  sensitive = true\n}\n", h.file, h.text+"read only = SEKRET\n"))
+	h.Declare(mayWait + fmt.Sprintf("file %q {\n  content = %q\n  sensitive = true\n}\n", h.file, h.text+"read only = SEKRET\n"))
 	if output := h.ApplyFails(3); strings.Contains(output, "SEKRET") || !strings.Contains(output, "may hold secrets") {
 		t.Error(output)
 	}

@@ -72,13 +72,27 @@ func (h serverHost) mustServe(when string) {
 	}
 }
 
-// declare writes a scroll with the server's file and its service.
-func (h serverHost) declare(text string, hasTrigger bool) { h.Declare(h.glyphs(text, hasTrigger)) }
+// declare writes a scroll with the server's file and its service. Without a trigger, the change may wait.
+func (h serverHost) declare(text string, hasTrigger bool) {
+	if hasTrigger {
+		h.Declare(h.glyphs(text, true))
+	} else {
+		h.Declare(mayWait + h.glyphs(text, false))
+	}
+}
+
+// mayWait keeps golem from reloading a server, and from refusing a change without a trigger.
+const mayWait = "policy { ignore_checks = [\"effect:*\"] }\n"
 
 func (s server) glyphs(text string, hasTrigger bool) string {
 	trigger := ""
 	if hasTrigger {
 		trigger = fmt.Sprintf("  %s_on = [\"file:%s\"]\n", s.trigger, s.file)
 	}
-	return fmt.Sprintf("file %q { content = %q }\nservice %q {\n  state = \"running\"\n%s}\n", s.file, text, s.unit, trigger)
+	return s.glyphsWith(text, trigger)
+}
+
+// glyphsWith returns the server's file, and its service with more lines.
+func (s server) glyphsWith(text, lines string) string {
+	return fmt.Sprintf("file %q { content = %q }\nservice %q {\n  state = \"running\"\n%s}\n", s.file, text, s.unit, lines)
 }

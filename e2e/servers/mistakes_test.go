@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
 	"golem/e2e/steady"
 )
@@ -47,28 +48,27 @@ func (r *rate) want(t *testing.T, title string, mostMisses int) {
 
 func testServers(t *testing.T, all []server, mostFalseWarnings int, boot func(testing.TB) *machine.Machine) {
 	machine.Need(t)
-	var quiet, warned, noticed rate
+	var quiet, unasked, noticed rate
 	t.Cleanup(func() { // after the parallel subtests
 		quiet.want(t, "good changes without a warning", mostFalseWarnings)
-		warned.want(t, "forgotten triggers with a warning", warned.total/10)
-		noticed.want(t, "rejected mistakes with a trigger that are rolled back or quoted", noticed.total/10)
+		unasked.want(t, "good changes that golem loads without a trigger, and not after a refusal", len(all)/3)
+		noticed.want(t, "rejected mistakes that are rolled back or quoted", noticed.total/10)
 	})
-	for i, s := range all {
+	for _, s := range all {
 		t.Run(s.name, func(t *testing.T) {
 			t.Parallel()
 			h := startServer(boot(t), s, s.edited(s.before))
-			good := h.applyGoodChange()
+			good, trigger := h.applyGoodChange()
 			quiet.count(s.name, len(good.plan.NotInEffect)+len(good.report.NotInEffect)+len(good.report.LoggedErrors) == 0)
-
-			triggered, forgotten := s.typo, s.wrongValue
-			if i%2 == 1 {
-				triggered, forgotten = forgotten, triggered
+			unasked.count(s.name, trigger == "")
+			if isReloaded := trigger == ""; isReloaded != (s.trigger == "reload" && s.name != "nftables") {
+				t.Errorf("golem asks for the trigger %q, and the table for a %s", trigger, s.trigger)
 			}
-			if got := h.applyMistake(triggered, true); !triggered.isAccepted {
-				noticed.count(s.name, got.code == 3 || len(got.report.LoggedErrors) > 0)
+			for _, mistake := range []edit{s.typo, s.wrongValue} {
+				if got := h.applyMistake(mistake, trigger); !mistake.isAccepted {
+					noticed.count(s.name, got.code == 3 || len(got.report.LoggedErrors) > 0)
+				}
 			}
-			got := h.applyMistake(forgotten, false)
-			warned.count(s.name, got.plan.warnsOf(h.server) && (got.code == 3 || got.report.warnsOf(h.server)))
 		})
 	}
 }
@@ -79,15 +79,6 @@ type warnings struct {
 	LoggedErrors []struct{ Line string }              `json:"logged_errors"`
 }
 
-func (w warnings) warnsOf(s server) bool {
-	for _, warning := range w.NotInEffect {
-		if warning.Key == "file:"+s.file && strings.HasPrefix(warning.Unit, s.unit) {
-			return true
-		}
-	}
-	return false
-}
-
 // An outcome is the result of a plan and its apply.
 type outcome struct {
 	plan, report warnings
@@ -95,14 +86,13 @@ type outcome struct {
 	output       string
 }
 
-func (h serverHost) planAndApply(text string, hasTrigger bool) outcome {
-	h.declare(text, hasTrigger)
-	return h.planAndApplyScroll()
-}
-
 func (h serverHost) planAndApplyScroll() outcome {
 	var o outcome
-	h.Check(json.Unmarshal([]byte(h.Plan("--json")), &o.plan))
+	planned := h.Run("golem", "plan", "--json", machine.Site)
+	if planned.Code == 1 && strings.Contains(planned.Stdout+planned.Stderr, "Refused") {
+		return outcome{code: 1, output: h.ApplyFails(1)}
+	}
+	h.Check(json.Unmarshal([]byte(planned.Stdout), &o.plan))
 	a := h.Run("golem", "apply", "--auto-approve", "--json", machine.Site)
 	o.code, o.output = a.Code, a.Stdout+a.Stderr
 	events := strings.Split(strings.TrimSpace(a.Stdout), "\n")
@@ -116,12 +106,19 @@ func (o outcome) String() string {
 	return fmt.Sprintf("exit %d, plan %v, report %v", o.code, o.plan.NotInEffect, o.report)
 }
 
-func (h serverHost) applyGoodChange() outcome {
+// applyGoodChange applies the good text without a trigger. If golem refuses that, it adds and returns the line from the refusal.
+func (h serverHost) applyGoodChange() (o outcome, trigger string) {
 	if h.servesWithin(3 * time.Second) {
 		h.T.Fatal("the client succeeds before the change")
 	}
-	o := h.planAndApply(h.text, true)
-	h.T.Log("good change:", o)
+	h.Declare(h.glyphsWith(h.text, ""))
+	if o = h.planAndApplyScroll(); o.code == 1 {
+		h.Holds(h.file, h.edited(h.before))
+		trigger = harness.Cures(h.T, o.output)[0] + "\n"
+		h.Declare(h.glyphsWith(h.text, trigger))
+		o = h.planAndApplyScroll()
+	}
+	h.T.Logf("good change, with the trigger %q: %v", trigger, o)
 	if o.code != 0 {
 		h.T.Fatalf("the good change fails:\n%s", o.output)
 	}
@@ -129,14 +126,15 @@ func (h serverHost) applyGoodChange() outcome {
 	if h.test != "" {
 		h.Sh(h.test)
 	}
-	return o
+	return o, trigger
 }
 
 // applyMistake applies a mistake to a server that has the good text, and leaves the server with the good text again.
-func (h serverHost) applyMistake(mistake edit, hasTrigger bool) outcome {
+func (h serverHost) applyMistake(mistake edit, trigger string) outcome {
 	text := h.edited(mistake)
-	o := h.planAndApply(text, hasTrigger)
-	h.T.Logf("%q, trigger %t: %v", mistake.to, hasTrigger, o)
+	h.Declare(h.glyphsWith(text, trigger))
+	o := h.planAndApplyScroll()
+	h.T.Logf("%q: %v", mistake.to, o)
 	if o.code == 3 {
 		if mistake.isAccepted {
 			h.T.Errorf("golem rejects a valid text:\n%s", o.output)

@@ -14,16 +14,22 @@ import (
 type verdict string
 
 const (
-	fails  verdict = "fails"  // the leaf is rolled back
-	quotes verdict = "quotes" // exit 0, and the report quotes an error
-	warns  verdict = "warns"  // exit 0, and the report says that the change is not in effect
-	passes verdict = "passes" // exit 0 in silence, because the server does not mind
+	fails   verdict = "fails"   // the leaf is rolled back
+	refuses verdict = "refuses" // exit 1, before any change
+	misses  verdict = "misses"  // exit 3, and the change stays without effect
+	quotes  verdict = "quotes"  // exit 0, and the report quotes an error
+	warns   verdict = "warns"   // exit 0, and the report says that the change is not in effect
+	passes  verdict = "passes"  // exit 0 in silence, because the server does not mind
 )
 
 func (o outcome) verdict() verdict {
 	switch {
-	case o.code == 3:
+	case o.code == 1:
+		return refuses
+	case o.code == 3 && strings.Contains(o.output, `"outcome":"rolled_back"`):
 		return fails
+	case o.code == 3:
+		return misses
 	case len(o.report.NotInEffect) > 0:
 		return warns
 	case len(o.report.LoggedErrors) > 0:
@@ -52,13 +58,13 @@ systemctl daemon-reload; systemctl start other.socket other.service`
 //nolint:misspell // mosquitto is a package
 var refusals = map[string]refusal{
 	"nginx":          {listen: "server { listen 127.0.0.1:7070; }\n", onPort: fails, onText: passes},
-	"unbound":        {listen: "  interface: 127.0.0.1\n  interface: 127.0.0.1@7070\n", onPort: warns, onText: fails},
+	"unbound":        {listen: "  interface: 127.0.0.1\n  interface: 127.0.0.1@7070\n", onPort: refuses, onText: fails},
 	"redis-server":   {listen: "port 7070\n", onPort: fails, onText: fails},
 	"openssh-server": {listen: "Port 22\nPort 7070\n", onPort: quotes, onText: passes},
 	"apache2":        {listen: "Listen 127.0.0.1:7070\n", onPort: fails, onText: passes},
 	"haproxy":        {listen: "  bind 127.0.0.1:7070\n", onPort: fails, onText: passes},
 	"php-fpm":        {listen: "[other]\nuser = www-data\nlisten = 127.0.0.1:7070\npm = static\npm.max_children = 1\n", onPort: fails, onText: passes},
-	"postgresql":     {listen: "port = 7070\n", onPort: warns, onText: fails},
+	"postgresql":     {listen: "port = 7070\n", onPort: misses, onText: fails},
 	"postfix":        {listen: "127.0.0.1:7070 inet n - y - - smtpd\n", listenIn: "/etc/postfix/master.cf", onPort: fails, onText: passes},
 	"nftables":       {onText: passes},
 	"dnsmasq":        {listen: "port=7070\n", onPort: fails, onText: warns},
@@ -78,13 +84,13 @@ var refusals = map[string]refusal{
 	// After such a reload, Caddy 2.6 never tells systemd that it is ready, and the reload's job lasts until golem's timeout.
 	"caddy":      {listen: ":7070 {\n\trespond other\n}\n", listenTrigger: "restart", onPort: fails, onText: fails},
 	"lighttpd":   {listen: "$SERVER[\"socket\"] == \"127.0.0.1:7070\" {}\n", onPort: fails, onText: warns},
-	"samba":      {listen: "[global]\nsmb ports = 445 7070\n", onPort: warns, onText: passes},
+	"samba":      {listen: "[global]\nsmb ports = 445 7070\n", onPort: refuses, onText: passes},
 	"memcached":  {listen: "-p 7070\n", onPort: fails, onText: warns},
 	"mosquitto":  {listen: "listener 7070 127.0.0.1\n", data: "/etc/mosquitto/new.passwd", onPort: fails, onText: fails, onData: fails},
 	"vsftpd":     {listen: "listen_port=7070\n", onPort: fails, onText: passes},
 	"supervisor": {listen: "[inet_http_server]\nport=127.0.0.1:7070\n", onPort: fails, onText: passes},
-	"pgbouncer":  {listen: "listen_port = 7070\n", data: "/etc/pgbouncer/userlist.txt", onPort: warns, onText: fails, onData: fails},
-	"snmpd":      {listen: "agentaddress tcp:127.0.0.1:7070\n", onPort: warns, onText: warns},
+	"pgbouncer":  {listen: "listen_port = 7070\n", data: "/etc/pgbouncer/userlist.txt", onPort: refuses, onText: fails, onData: fails},
+	"snmpd":      {listen: "agentaddress tcp:127.0.0.1:7070\n", onPort: refuses, onText: warns},
 	"nsd": {
 		listen: "server:\n  ip-address: 127.0.0.1\n  ip-address: 127.0.0.1@7070\n", data: "/etc/nsd/db.new",
 		onPort: fails, onText: warns, onData: fails,
@@ -126,12 +132,12 @@ func (h serverHost) applyToFile(file, arguments, trigger string, want verdict, e
 	if o.verdict() != want {
 		h.T.Errorf("golem's answer to %s is %q, want %q:\n%s", arguments, o.verdict(), want, o.output)
 	}
-	if o.verdict() == fails {
+	if o.verdict() == fails || o.verdict() == refuses {
 		h.Holds(file, before)
 		h.Is(h.unit + ".service active")
 	}
 	examine(o)
-	h.Sh("cp --archive /root/original " + file + "; rm -r /var/lib/golem")
+	h.Sh("cp --archive /root/original " + file + "; rm -rf /var/lib/golem")
 }
 
 func (h serverHost) meetTakenPort(r refusal) {
@@ -144,7 +150,7 @@ func (h serverHost) meetTakenPort(r refusal) {
 }
 
 func (h serverHost) meetUnreadableFile(file, content string, want verdict) {
-	if want == warns {
+	if want == warns || want == refuses {
 		h.Until("the server has given up root", func() bool { return !h.succeeds("ps -U root -o unit | grep -x " + h.unit + ".service") })
 	}
 	h.applyToFile(file, content+"owner = \"root\"\ngroup = \"root\"\nmode = \"0600\"\n", h.trigger, want, func(o outcome) {

@@ -15,8 +15,7 @@ type server struct {
 	before   edit   // gives the text before the good change
 	probe    string // a shell script with a real client, which succeeds only after the good change
 	// check is golem's built-in check, and test the program's own test. Both are "" for a server without a row.
-	check, test string
-	// The table's first, third, … server gets its typo with a trigger and its wrong value without. The others get the reverse.
+	check, test      string
 	typo, wrongValue edit
 }
 

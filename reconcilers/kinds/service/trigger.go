@@ -5,13 +5,14 @@ import (
 	"slices"
 
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/triggers"
 	"golem/reconcilers/system/systemd"
 	"golem/scrolls"
 )
 
 // leaves reports whether this run removes a glyph from the scroll.
 func leaves(w *port.World, g *scrolls.Glyph) bool {
-	return (w.Located || w.Applying) && w.InForce(g.Key) == nil
+	return (w.Located || w.Applying) && w.InForce(g.Key) == nil && !triggers.IsInferred(g)
 }
 
 // Foretell is a part of the port.ResourceType. It plans a reload or restart only for a unit that will be running.
@@ -19,8 +20,8 @@ func (Reconciler) Foretell(ctx context.Context, w *port.World, g *scrolls.Glyph,
 	if !w.Host.IsUp() {
 		return nil, nil
 	}
-	if leaves(w, g) && w.Host.Systemd() {
-		u, err := systemd.Find(ctx, w, resource) // an earlier run may have removed the glyph
+	if w.InForce(g.Key) == nil && w.Host.Systemd() {
+		u, err := systemd.Find(ctx, w, resource) // the trigger is inferred, or an earlier run may have removed the glyph
 		if err != nil || systemd.RemovedWith(w, u.ID) != "" {
 			return nil, err
 		}

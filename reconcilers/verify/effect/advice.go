@@ -15,10 +15,29 @@ import (
 // maxNamedFiles is the most files that a suggested trigger names one by one. For more, it names their directories.
 const maxNamedFiles = 3
 
-// triggerLines returns the lines that make a scroll reload or restart a unit for some files, and where to write the
-// lines. Both are empty if the scroll has those triggers already.
-func triggerLines(w *port.World, files []Pending) (instruction, text string) {
-	g, s := declaringGlyph(w, files[0].units()), files[0].commandSubsystem()
+// A snippet is a text to write into the scroll.
+type snippet struct {
+	text string
+	// into is the glyph whose block gets the text. Without one, the text is a whole block.
+	into         scrolls.Key
+	replacesLine bool
+}
+
+// instruction returns the words before the text in a finding.
+func (a snippet) instruction() string {
+	switch {
+	case a.into == "":
+		return "Add to the scroll:"
+	case a.replacesLine:
+		return fmt.Sprintf("Change %s to:", a.into)
+	}
+	return fmt.Sprintf("Add to %s:", a.into)
+}
+
+// triggerLines returns the lines that make a scroll reload or restart a unit for some files. g is the glyph of the unit, or nil.
+// The text is empty if g has those triggers already.
+func triggerLines(w *port.World, files []Pending, g *scrolls.Glyph) snippet {
+	s := files[0].commandSubsystem()
 	if s != nil {
 		g = w.InForce(scrolls.MakeKey("command", s.name))
 	}
@@ -42,20 +61,18 @@ func triggerLines(w *port.World, files []Pending) (instruction, text string) {
 			changesLine = changesLine || len(declared.On) > 0
 		}
 	}
-	text = strings.Join(lines, "\n")
+	text := strings.Join(lines, "\n")
 	switch {
 	case len(lines) == 0:
-		return "", ""
-	case g == nil && s != nil:
-		return "Add to the scroll:", s.commandBlock(text)
-	case g == nil && len(lines) == 1:
-		return "Add to the scroll:", fmt.Sprintf("service %q { %s }", files[0].Unit, text)
-	case g == nil:
-		return "Add to the scroll:", fmt.Sprintf("service %q {\n  %s\n}", files[0].Unit, strings.Join(lines, "\n  "))
-	case changesLine:
-		return fmt.Sprintf("Change %s to:", g.Key), text
+		return snippet{}
+	case g != nil:
+		return snippet{text, g.Key, changesLine}
+	case s != nil:
+		return snippet{text: s.commandBlock(text)}
+	case len(lines) == 1:
+		return snippet{text: fmt.Sprintf("service %q { %s }", files[0].Unit, text)}
 	}
-	return fmt.Sprintf("Add to %s:", g.Key), text
+	return snippet{text: fmt.Sprintf("service %q {\n  %s\n}", files[0].Unit, strings.Join(lines, "\n  "))}
 }
 
 // declaredWatch returns the trigger that g has for an action. g may be nil.

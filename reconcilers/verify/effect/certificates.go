@@ -33,6 +33,7 @@ func (x *readerIndex) readersOfChange(c change) []reader {
 	}
 	for _, settings := range x.filesThatName(c.path) {
 		for _, r := range x.readersOf(settings) {
+			all = slices.DeleteFunc(all, func(other reader) bool { return other.ID == r.ID && !other.isCertain })
 			isKnown := slices.ContainsFunc(all, func(other reader) bool { return other.ID == r.ID })
 			if !isKnown && !r.hasName("exim4") { // Exim notices a new certificate by itself
 				r.isGuess = false // every server that names the certificate needs its own reload
@@ -87,12 +88,12 @@ func (x *readerIndex) findMentions() {
 	})
 }
 
-func (x *readerIndex) isIncluded(snippet string) (isIncluded bool) {
-	dir := path.Base(path.Dir(snippet))
-	x.settingsIn(topOf(snippet), func(_, text string) {
+func (x *readerIndex) isIncluded(file string) (isIncluded bool) {
+	dir := path.Base(path.Dir(file))
+	x.settingsIn(topOf(file), func(_, text string) {
 		for line := range strings.Lines(text) {
 			line, _, _ = strings.Cut(line, "#")
-			isIncluded = isIncluded || strings.Contains(line, dir+"/"+path.Base(snippet)) || strings.Contains(line, dir+"/*")
+			isIncluded = isIncluded || strings.Contains(line, dir+"/"+path.Base(file)) || strings.Contains(line, dir+"/*")
 		}
 	})
 	return isIncluded

@@ -40,7 +40,7 @@ func TestACertificateIsReadByTheServersWhoseSettingsNameIt(t *testing.T) {
 	}
 	defer h.Close()
 	h.Booted = true
-	index := newReaderIndex(h)
+	index := newReaderIndex(h, activeUnits(h, "*.service"))
 	for want, paths := range map[string]string{
 		"nginx.service postfix.service": "/etc/ssl/both.pem",
 		"nginx.service":                 "/srv/tls/a.key /etc/ssl/used.pem /etc/ssl/link.pem /etc/ssl/target.pem",

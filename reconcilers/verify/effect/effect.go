@@ -1,22 +1,24 @@
-// Package effect finds out whether a changed file in /etc, or a certificate, takes effect.
+// Package effect decides whether a changed file in /etc, or a certificate, takes effect.
 //
-// A plan feeds its changes and triggers (like reload_on) to a Forecast, which warns of files that no service will load.
-// A run feeds them to a Monitor, which also reads the logs, file accesses and ports of the units that it starts or reloads.
-// The journal keeps a list of Pending files, for golem status and for triggers that are added later.
-// subsystems.go has the parts of the base system that load files on request, like netplan.
-// certificates.go finds the servers that name a certificate, and objections.go reads what a server says about a reload.
-// refusals.go has the table of known servers, lockout.go finds the services that lose access to a path, tables.go finds
-// Postfix's unbuilt tables, and zones.go the zones that BIND has not loaded. loading.go waits for the end of a reload, and
-// language.go turns a log into English. programs.go finds the services that run a replaced program.
+// A plan asks a Forecast for the reloads that no trigger names (infer.go). It then feeds the Forecast its changes and triggers, and gets
+// the harms to refuse (harms.go), and warnings where golem is in doubt. A run feeds them to a Monitor, which also reads the logs, file
+// accesses and ports of the units that it starts or reloads. The journal keeps a list of Pending files, for golem status and for
+// triggers that are added later.
 //
-// All of this is evidence, not proof. A source that cannot be read (no journald, no inotify, no root) yields no
-// finding and no error, but the report names an unread log. The package never changes the host. The tests with real servers are in e2e/effect.
+// servers.go has the table of known servers, readers.go and includes.go find the services that read a file, and certificates.go those
+// that name a certificate. subsystems.go has the parts of the base system that load files on request, like netplan. objections.go and
+// refusals.go read what a server says about a reload. lockout.go finds the services that lose access to a path, tables.go Postfix's
+// unbuilt tables, zones.go the zones that BIND has not loaded, and programs.go the services that run a replaced program. loading.go waits
+// for the end of a reload, and language.go turns a log into English.
 //
-// docs/effect.md has the usual warnings. The package also warns of systemd's system.conf without its reload, a removed sysctl
-// line whose value the kernel keeps, a file written after its package started the service, a restored file that an undo's
-// reload did not open, and a changed socket that systemd has closed. A change of a unit's dependencies alone needs no restart.
+// A source that cannot be read (no journald, no inotify, no root) yields no finding and no error, but the report names an unread log.
+// The package never changes the host. The tests with real servers are in e2e/effect and e2e/servers.
 //
-// Limits of the warnings:
+// docs/effect.md has the usual findings. The package also finds systemd's system.conf without its reload, a removed sysctl
+// line whose value the kernel keeps, a restored file that an undo's reload did not open, and a changed socket that systemd has
+// closed. A change of a unit's dependencies alone needs no restart.
+//
+// Limits of the findings:
 //
 //   - A triggered command that looks like a reload, like rndc reload, is trusted. A reload by hand that bypasses systemd is
 //     seen only if the server logs it to the journal, or replaces its workers.
@@ -58,12 +60,17 @@ func satisfies(action, needed string) bool {
 	return action == needed || slices.Contains([]string{"start", "stop", restart, "try-restart"}, action)
 }
 
-// A Finding is a warning that a change is not in effect.
+// A Finding says that a change is not in effect.
 type Finding struct {
 	Key    string `json:"key"`
 	Unit   string `json:"unit"`          // the service that reads the file; empty if another type of program does
 	Reason string `json:"reason"`        // whole sentences, followed by Fix
 	Fix    string `json:"fix,omitempty"` // a line for the scroll, or a command
+	// Fails is true if the run that reports the finding, or golem status, exits 3. Otherwise golem is in doubt, the user has
+	// left out the trigger, or a glyph has left.
+	Fails bool `json:"-"`
+	// IsInStatus is true if golem status finds the same by itself, for as long as it lasts.
+	IsInStatus bool `json:"-"`
 }
 
 // isIgnored reports whether ignore_checks names a unit, a file, or a directory above the file.
@@ -110,6 +117,9 @@ func describe(files []Pending, format string) Finding {
 	if slices.ContainsFunc(files, func(p Pending) bool { return p.ReloadSkipped }) {
 		format = "The reload of %[1]s did not open %[2]s: the service needs a restart, or does not use that file."
 	}
+	if !slices.ContainsFunc(files, Pending.isCertain) {
+		format = strings.Replace(format, "%s reads", "%s may read", 1)
+	}
 	if files[0].IsProgram {
 		format = "%[1]s still runs the old %[2]s."
 	}
@@ -119,7 +129,7 @@ func describe(files []Pending, format string) Finding {
 	}
 	f := Finding{
 		Key: string(files[0].Key), Unit: unit, Reason: fmt.Sprintf(format, unit, subject, action),
-		Fix: "systemctl " + host.CommandText(command),
+		Fix: "systemctl " + host.CommandText(command), IsInStatus: true,
 	}
 	if i := slices.IndexFunc(files, func(p Pending) bool { return p.Objection != "" }); i >= 0 {
 		f.Reason = fmt.Sprintf("%s needs a restart for the change of %s. It logged: %s.", unit, subject, strings.TrimSuffix(files[i].Objection, "."))

@@ -11,6 +11,7 @@ import (
 	"golem/internal/pattern"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/triggers"
 	"golem/reconcilers/system/systemd"
 	"golem/scrolls"
 )
@@ -24,22 +25,42 @@ type Forecast struct {
 	// isVerified is true once the list of files waiting for a reload has been checked against the host, to drop those that
 	// were loaded since the last run.
 	isVerified bool
-	// hasScroll is false for golem destroy, rollback and try, which have no scroll to add a reload_on to.
-	hasScroll bool
+	Run
 	// tablesBefore has the tables that Postfix uses before the run, if the run changes main.cf.
 	tablesBefore []table
+	harms        []port.Harm
+}
+
+// A Run describes the run that a Forecast is for.
+type Run struct {
+	Lineage string
+	// HasScroll is false for golem destroy, rollback and try, which have no scroll to add a reload_on to, and refuse nothing.
+	HasScroll bool
+	// IsRollback is true for golem rollback, which fails even if a glyph's removal is not in effect.
+	IsRollback bool
+	// Ignored returns the patterns of ignore_checks in the policy of a glyph's leaf.
+	Ignored func(scrolls.Key) []string
+}
+
+// A WrittenTrigger is a trigger of the plan, like reload_on.
+type WrittenTrigger struct {
+	triggers.Watch
+	Resource string
 }
 
 // NewForecast starts the forecast of a plan. It reads nothing from the host until a file in /etc changes.
-func NewForecast(w *port.World, stored string, ignore []string, hasScroll bool) *Forecast {
+func NewForecast(w *port.World, stored string, run Run) *Forecast {
 	return &Forecast{
 		timeline: timeline{
-			host: w.Host, blobs: w.Blobs, ignore: ignore,
+			host: w.Host, blobs: w.Blobs, ignoreFor: run.Ignored, lineage: run.Lineage,
 			needsNoRestart: map[string]bool{}, startOnly: map[string]string{}, sysctlBefore: map[string]string{},
 		},
-		stored: stored, earlier: decodePending(w, stored), hasScroll: hasScroll,
+		stored: stored, earlier: decodePending(w, stored), Run: run,
 	}
 }
+
+// AddWritten records a trigger of the plan, whether it fires or not.
+func (f *Forecast) AddWritten(t WrittenTrigger) { f.writtenTriggers = append(f.writtenTriggers, t) }
 
 func (f *Forecast) verifiedEarlier(ctx context.Context, w *port.World) []Pending {
 	if !f.isVerified {
@@ -52,7 +73,7 @@ func (f *Forecast) verifiedEarlier(ctx context.Context, w *port.World) []Pending
 // happens if an earlier run changed the file before the trigger was added, and the service has not loaded it since.
 func (f *Forecast) IsOverdue(ctx context.Context, w *port.World, t port.Trigger, g *scrolls.Glyph, resource string) bool {
 	waits := func(p Pending) bool { return !p.Fired && p.isLoadedBy(t, g, resource) }
-	if !f.hasScroll || !slices.ContainsFunc(f.earlier, waits) {
+	if !f.HasScroll || !slices.ContainsFunc(f.earlier, waits) {
 		return false
 	}
 	w.Host.Trace.Lose(errors.New("the plan depends on when a service was reloaded"))
@@ -67,6 +88,11 @@ func (f *Forecast) AddTurn(t *port.Turn) {
 	for _, u := range t.Units {
 		f.addEffect(u)
 	}
+	f.compareVersions(t)
+}
+
+// compareVersions records whether the file that t changes needs a restart, although its reader can reload, or the reverse.
+func (f *Forecast) compareVersions(t *port.Turn) {
 	if !t.Acts || !isSettingsTurn(t) {
 		return
 	}
@@ -100,19 +126,25 @@ func (f *Forecast) addEffect(u port.UnitEffect) {
 	}
 }
 
-// Findings returns the plan's warnings: those about services, then one for each ignored file.
-func (f *Forecast) Findings(ctx context.Context, w *port.World) (all []Finding) {
+// Findings returns the harms for which the plan must refuse leaves, and its warnings: those about services, then one for each
+// ignored file.
+func (f *Forecast) Findings(ctx context.Context, w *port.World) (all []Finding, harms []port.Harm) {
 	if len(f.changes)+len(f.omissions) > 0 {
 		pending := slices.DeleteFunc(f.pendingFiles(f.verifiedEarlier(ctx, w)), func(p Pending) bool {
-			return f.isLoaded(p) || f.isInEffectAlready(p) || systemd.RemovedWith(w, p.Unit) != ""
+			isUnknown := p.change.to == unknownVersion
+			return isUnknown || f.isLoaded(p) || f.isInEffectAlready(w, p) || systemd.RemovedWith(w, p.Unit) != ""
 		})
-		all = f.advise(w, pending, "%s reads %s, but this run does not %s it afterwards.", func(Pending) bool { return f.hasScroll })
+		f.refuseUnloaded(w, pending)
+		all = f.advise(w, pending, "%s reads %s, but this run does not %s it afterwards.", func(Pending) bool { return f.HasScroll })
 	}
 	if _, changesTables := f.lastChange(postfixSettings); changesTables {
 		f.tablesBefore = currentTables(f.host)
 	}
-	tables := f.unbuiltTables(w, f.tablesBefore, f.hasScroll)
-	return slices.Concat(f.lockOuts(w), all, tables, f.omittedCommands(), f.fileWarnings(w))
+	lockOuts, tables, files := f.lockOuts(w), f.unbuiltTables(w, f.tablesBefore, f.HasScroll), f.fileFaults(w)
+	for _, fault := range slices.Concat(lockOuts, tables, files) {
+		f.refuse(fault)
+	}
+	return slices.Concat(findingsOf(lockOuts), all, findingsOf(tables), f.omittedCommands(), findingsOf(files)), f.harms
 }
 
 // advise returns a warning for each unit that has not loaded its changed files. It suggests a reload_on or restart_on line
@@ -123,21 +155,33 @@ func (l *timeline) advise(w *port.World, pending []Pending, format string, canTr
 	})
 	for _, files := range groupByUnit(pending) {
 		f := describe(files, format)
-		instruction, fix := triggerLines(w, files)
+		lines := triggerLines(w, files, declaringGlyph(w, files[0].units()))
+		instruction, fix := lines.instruction(), lines.text
 		isOfOtherScroll := slices.ContainsFunc(files[0].units(), func(unit string) bool {
 			record := cmp.Or(w.Record(port.UnitSort, unit), w.Record("process", strings.TrimSuffix(unit, ".service")))
 			return record != nil && len(record.Layers) > 0 && record.Layers[0].Lineage != l.lineage
 		})
-		canAddTrigger := fix != "" && !isOfOtherScroll && !needsReboot(files)
-		if !canAddTrigger || files[0].RemovedFrom != "" || !slices.ContainsFunc(files, canTrigger) {
+		hasTrigger := !slices.ContainsFunc(files, func(p Pending) bool { return !l.hasUnitTrigger(p) })
+		canAddTrigger := fix != "" && !hasTrigger && !needsReboot(files)
+		isPending := awaitsTrigger(w, files) || (hasTrigger && !slices.ContainsFunc(files, func(p Pending) bool { return p.Fired }))
+		isInThisScroll := !isOfOtherScroll && files[0].RemovedFrom == "" && slices.ContainsFunc(files, canTrigger)
+		if !canAddTrigger || !isInThisScroll {
 			instruction, fix = "To load the change, run:", f.Fix
 		}
-		if fix == f.Fix && !isOfOtherScroll && awaitsTrigger(w, files) {
+		if fix == f.Fix && !isOfOtherScroll && isPending {
 			instruction, fix = pendingTriggerAdvice, "golem apply"
 		}
+		f.Fails = l.isRun && slices.ContainsFunc(files, func(p Pending) bool { return l.failsRun(w, p) })
 		all = append(all, f.withFix(w.Host, instruction, fix))
 	}
 	return all
+}
+
+// failsRun reports whether a file that is not in effect after the run makes the run exit 3. A trigger that the user has left
+// out of the run, or that another scroll has, is no surprise. Nor is the old setting of a glyph that has left.
+func (l *timeline) failsRun(w *port.World, p Pending) bool {
+	isExpected := (p.RemovedFrom != "" && !l.isRollback) || (!p.Fired && (p.hasAppliedTrigger(w, l.lineage) || l.hasUnitTrigger(p)))
+	return p.isCertain() && !isExpected
 }
 
 // managerSetting matches the lines of a unit file that concern only systemd, and not the running process.

@@ -41,8 +41,27 @@ func TestFilesThatAProgramIgnoresForTheirNameOwnerModeOrMissingNewlineAreDetecte
 		n := host.FileNode([]byte(c.text))
 		n.Type, n.Mode, n.UID = host.File, c.mode, c.uid
 		got := whyIgnored(&host.Host{Root: t.TempDir(), Booted: true}, "/etc/"+c.file, n)
-		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
-			t.Errorf("%+v: %q", c, got)
+		if (got.text == "") != (c.want == "") || !strings.Contains(got.text, c.want) {
+			t.Errorf("%+v: %q", c, got.text)
+		}
+	}
+}
+
+func TestOnlyAFileThatIsMeantForItsReaderIsRefused(t *testing.T) {
+	for _, c := range []struct{ file, text, wantCure string }{
+		{"cron.d/my.job", "x\n", `path = "/etc/cron.d/my-job"`},
+		{"sysctl.d/99-net.cfg", "", `path = "/etc/sysctl.d/99-net.conf"`},
+		{"cron.daily/job", "x", `mode = "0755"`},
+		{"systemd/system/a.servce", "[Service]\n", `path = "/etc/systemd/system/a.service"`},
+		{"systemd/system/helper.py", "print()\n", ""},
+		{"cron.d/job.disabled", "x\n", ""},
+		{"apt/sources.list.d/a.list.bak", "", ""},
+	} {
+		n := host.FileNode([]byte(c.text))
+		n.Type, n.Mode = host.File, 0o644
+		got := whyIgnored(&host.Host{Root: t.TempDir(), Booted: true}, "/etc/"+c.file, n)
+		if got.isCertain != (c.wantCure != "") || (got.isCertain && got.cure != c.wantCure) {
+			t.Errorf("%s: %+v, want the cure %q", c.file, got, c.wantCure)
 		}
 	}
 }

@@ -35,8 +35,7 @@ func (l *timeline) addPermissions(t *port.Turn, at time.Duration) {
 		keepsType := r.From.Type == r.To.Type && (r.To.Type == host.File || r.To.Type == host.Dir)
 		before, after := permissionsOf(r.From), permissionsAfter(r.From, r.To)
 		if keepsType && !before.equal(after) {
-			c := change{path: t.Resource, key: changedKey(t), step: t.Step, at: at}
-			l.permissions = append(l.permissions, permissionChange{c, before, after})
+			l.permissions = append(l.permissions, permissionChange{newChange(t, at), before, after})
 		}
 	case t.Sort == port.UserSort || t.Sort == port.GroupSort || changedKey(t).Kind() == "process":
 		l.mayChangeIdentities = true
@@ -45,8 +44,8 @@ func (l *timeline) addPermissions(t *port.Turn, at time.Duration) {
 	}
 }
 
-// lockOuts returns one warning for each service that the run locks out.
-func (l *timeline) lockOuts(w *port.World) (all []Finding) {
+// lockOuts returns one fault for each service that the run locks out.
+func (l *timeline) lockOuts(w *port.World) (all []fault) {
 	if len(l.permissions) == 0 {
 		return nil
 	}
@@ -71,13 +70,13 @@ func (l *timeline) lockOuts(w *port.World) (all []Finding) {
 		isLost := func(file string) bool { return before.canRead(ids, file) && !after.canRead(ids, file) }
 		var lost []permissionChange
 		for _, file := range slices.Sorted(maps.Keys(last)) {
-			isSilenced := Pending{Path: file, Unit: s.ID, Leaders: s.leaders()}.isIgnored(l.ignore)
+			isSilenced := l.mayWait(Pending{Key: last[file].key, Path: file, Unit: s.ID, Leaders: s.leaders()})
 			if !isSilenced && isLost(file) && slices.ContainsFunc(l.pathsReadAt(s, file), isLost) {
 				lost = append(lost, last[file])
 			}
 		}
 		if len(lost) > 0 {
-			all = append(all, l.describeLockOut(s.ID, ids[0], lost))
+			all = append(all, l.describeLockOut(s, ids[0], lost))
 		}
 	}
 	return all
@@ -100,15 +99,22 @@ func (l *timeline) keepsIdentity(w *port.World, s *service) bool {
 	return !ends && (lastVerb == "" || !mayDiffer)
 }
 
-func (l *timeline) describeLockOut(unit string, id identity, lost []permissionChange) Finding {
-	mode := "0640"
+// describeLockOut returns the fault of a service that has lost some paths. The fault is certain if the service never reads as root.
+func (l *timeline) describeLockOut(s *service, id identity, lost []permissionChange) fault {
+	mode, group := "0640", l.host.GroupName(id.groups[0])
 	if lost[0].after.isDir {
 		mode = "0750"
 	}
-	reason := fmt.Sprintf("%s runs as the user %s, who cannot read %s with its new mode or owner. "+
-		"Unless the service reads it as root at its start, let that user read it, as with group = %q and mode = %q.",
-		unit, l.host.UserName(id.uid), andMore(host.Quoted(lost[0].path), len(lost)), l.host.GroupName(id.groups[0]), mode)
-	return Finding{Key: string(lost[0].key), Unit: unit, Reason: l.host.Secrets.Redact(reason)}
+	harm := fmt.Sprintf("%s runs as the user %s, who cannot read %s with its new mode or owner",
+		s.ID, l.host.UserName(id.uid), andMore(host.Quoted(lost[0].path), len(lost)))
+	f := fault{change: lost[0].change}
+	condition := "Unless the service reads it as root at its start, let"
+	if s.Value("User") != "" || knownServerOf(s.ID).readsAsUser {
+		condition, f.harm, f.cure = "Let", harm, snippet{text: fmt.Sprintf("group = %q\nmode  = %q", group, mode), into: f.key}
+	}
+	reason := fmt.Sprintf("%s. %s that user read it, as with group = %q and mode = %q.", harm, condition, group, mode)
+	f.finding = Finding{Key: string(f.key), Unit: s.ID, Reason: l.host.Secrets.Redact(reason), Fails: f.harm != "" && f.cause == byNewGlyph}
+	return f
 }
 
 // pathsReadAt returns the paths that a service reads at or below a path: its settings, the paths that its settings or its

@@ -34,25 +34,46 @@ var (
 	resolvesOwnName = pattern.Of(`(?m)^hosts:.*\b(myhostname|resolve)\b`)
 )
 
-// mistakeIn returns a warning about a file that the run writes, or "".
-func (l *timeline) mistakeIn(w *port.World, file written) string {
+// A mistake is a file's fault in one or two sentences. The zero value stands for none.
+type mistake struct {
+	text      string
+	isCertain bool
+	cure      string // the lines for the file's block, if golem knows them
+}
+
+func certain(text string) mistake { return mistake{text: text, isCertain: true} }
+
+// mistakeIn returns the mistake in a file that the run writes.
+func (l *timeline) mistakeIn(w *port.World, file written) mistake {
 	switch {
 	case sysctlFile().MatchString(file.path) && w.Host.IsUp():
-		return l.keptParameters(w, file.path)
+		return mistake{text: l.keptParameters(w, file.path)}
 	case !file.isDeclared:
-		return ""
-	case isCrontab(file.path):
-		return percentMistake(file.text)
-	case limitsFile().MatchString(file.path):
-		return limitsMistake(file.text)
+		return mistake{}
 	case file.path == "/etc/hosts":
-		return l.cloudInitMistake(w)
+		return certain(l.cloudInitMistake(w))
 	case file.path == zoneFile && w.Host.Booted:
-		return zoneMistake(w, file.target, l.mayGainFiles)
+		return certain(zoneMistake(w, file.target, l.mayGainFiles))
 	case file.path == hostnameFile && w.Host.Booted:
-		return l.hostnameMistake(strings.TrimSpace(file.text))
+		return mistake{text: l.hostnameMistake(strings.TrimSpace(file.text))}
 	}
-	return ""
+	found := mistakeInText(file.path, file.text)
+	if !l.isRun && found.text != "" { // an edit of another line is not refused for a mistake that the file has already
+		isOld := mistakeInText(file.path, rootfs.Root(w.Host.Root).Read(file.path)) == found
+		found.isCertain = !isOld || file.key.Kind() == "file"
+	}
+	return found
+}
+
+// mistakeInText returns the mistake that a file's text shows by itself.
+func mistakeInText(file, text string) mistake {
+	switch {
+	case isCrontab(file):
+		return certain(percentMistake(text))
+	case limitsFile().MatchString(file):
+		return certain(limitsMistake(text))
+	}
+	return mistake{}
 }
 
 func isCrontab(file string) bool {

@@ -1,6 +1,7 @@
 package effect
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -46,6 +47,10 @@ type Monitor struct {
 	accessChanges  []change // the files whose mode or owner changed, and not their content
 	writes         []change // each new content of any file, also by an undo; only with hasBind
 	ports          portTracker
+	triggerKeys    map[string]scrolls.Key // the glyph of the latest trigger that has fired on each unit
+	activeBefore   []string               // the services that were active before the run
+	// mayHaveNewReaders is true if a file has changed since a program ran, and Infer has not looked at that file yet.
+	hasRunPrograms, mayHaveNewReaders bool
 
 	leafState
 	suspended     map[string]leafState // of the open leaves, by path
@@ -61,15 +66,15 @@ func (f *Forecast) Monitor(ctx context.Context, w *port.World, ignore []string, 
 	m := &Monitor{
 		timeline: timeline{
 			host: w.Host, isRun: true, ignore: slices.Concat(ignore, f.ignore), needsNoRestart: f.needsNoRestart, index: f.index,
-			omitted: f.omitted, sysctlBefore: f.sysctlBefore, startOnly: f.startOnly,
+			lineage: f.lineage, ignoreFor: f.ignoreFor, writtenTriggers: f.writtenTriggers, isRollback: f.IsRollback, omitted: f.omitted, sysctlBefore: f.sysctlBefore, startOnly: f.startOnly,
 		},
 		forecast: f, world: w, root: rootfs.Root(w.Host.Root), failsLeaves: failsLeaves, began: monotonicNow(),
 		earlier: f.verifiedEarlier(ctx, w), firstLogSizes: map[string]int64{}, suspended: map[string]leafState{},
-		recoveredAt: map[string]time.Time{},
+		recoveredAt: map[string]time.Time{}, triggerKeys: map[string]scrolls.Key{}, activeBefore: activeUnits(w.Host, "*.service"),
 	}
+	systemd.Observe(w.Host, func(verb, unit string) func(error) { return m.beforeAction(ctx, verb, unit) })
 	if m.isLive() {
-		m.hasBind = !m.root.Lacks("/usr/sbin/named")
-		systemd.Observe(w.Host, func(verb, unit string) func(error) { return m.beforeAction(ctx, verb, unit) })
+		m.hasBind = !m.root.Lacks(bindProgram)
 		for _, a := range f.actions { // a package's script may stop a unit without golem
 			m.ports.track(a.unit, openFiles(m.root, a.unit))
 		}
@@ -100,23 +105,28 @@ func (m *Monitor) AddTurn(t *port.Turn) {
 	if !t.Acts || len(t.Step.Glyphs) == 0 {
 		return
 	}
-	at, file := m.batchBegan, t.Resource // a command may reload a service right after its own change
+	at := m.batchBegan // a command may reload a service right after its own change
 	if t.Sort == port.PathSort {
 		at = monotonicNow()
+		m.mayHaveNewReaders = m.mayHaveNewReaders || (m.hasRunPrograms && isSettingsTurn(t))
 	} else {
-		m.index = nil
+		m.index, m.hasRunPrograms = nil, true
+	}
+	if m.index != nil {
+		clear(m.index.trees) // the file may include others
 	}
 	m.addChanges(t, at)
 	m.addWrite(t, at)
 	m.addReplacedPrograms(t, at)
+	c := newChange(t, at)
 	if isSettingsTurn(t) && t.Replacement.From.Type == host.File && t.Replacement.From.SameContent(t.Replacement.To) {
-		m.accessChanges = append(m.accessChanges, change{path: file, key: changedKey(t), step: t.Step, at: at})
+		m.accessChanges = append(m.accessChanges, c)
 	}
-	if changedKey(t).Kind() == "process" {
-		file = systemd.Dir + "/" + port.ServiceOf(t.Resource)
+	if c.key.Kind() == "process" {
+		c.path = systemd.Dir + "/" + port.ServiceOf(t.Resource)
 	}
-	if host.HoldsUnits(file) && len(t.Set) > 0 && m.isLive() {
-		m.index, m.unitFiles = nil, append(m.unitFiles, change{path: file, key: changedKey(t), step: t.Step, at: at})
+	if host.HoldsUnits(c.path) && len(t.Set) > 0 && m.isLive() {
+		m.index, m.unitFiles = nil, append(m.unitFiles, c)
 	}
 }
 
@@ -125,6 +135,7 @@ func (m *Monitor) AddTurn(t *port.Turn) {
 func (m *Monitor) AddTrigger(t port.Trigger, g *scrolls.Glyph, resource string) {
 	m.addHandler(g, "run")
 	m.addCommand(g, monotonicNow())
+	m.triggerKeys[resource] = g.Key
 	m.fired = append(m.fired, func(p Pending) bool { return p.isLoadedBy(t, g, resource) })
 }
 
@@ -134,7 +145,10 @@ func (m *Monitor) beforeAction(ctx context.Context, verb, unit string) (done fun
 	if systemd.Suffix(unit) != "service" {
 		return func(error) {}
 	}
-	units := append([]string{unit}, m.followers(unit)...)
+	var units []string
+	if m.isLive() {
+		units = append([]string{unit}, m.followers(unit)...)
+	}
 	isReplaced := func(u *watch) bool { return slices.Contains(units, u.unit) }
 	m.dropWatches(isReplaced)
 	last, hasActed := systemd.LastAction(m.host, unit)
@@ -158,7 +172,9 @@ func (m *Monitor) beforeAction(ctx context.Context, verb, unit string) (done fun
 		} else if verb != "stop" && verb != "start" { // a start is a no-op for a running unit, so its real start time is queried later
 			m.actions = append(m.actions, action{verb, unit, at})
 		}
-		m.ports.actedAt[unit] = at
+		if m.isLive() {
+			m.ports.actedAt[unit] = at
+		}
 	}
 }
 
@@ -224,13 +240,24 @@ func (m *Monitor) CheckUnits(ctx context.Context) (key scrolls.Key, err error) {
 		if slices.ContainsFunc(units, func(unit string) bool { return configtest.Matches(m.ignore, "log:"+unit) }) {
 			continue
 		}
-		rejection, g := m.readErrors(ctx, u), declaringGlyph(m.world, units)
-		failsLeaf := rejection != nil && g != nil && m.failsLeaves
+		rejection, owner := m.readErrors(ctx, u), m.keyOf(units)
+		failsLeaf := rejection != nil && owner != "" && m.failsLeaves
 		if failsLeaf && err == nil {
-			key, err = g.Key, rejection
+			key, err = owner, rejection
 		}
 	}
 	return key, err
+}
+
+// keyOf returns the key of the glyph that declares one of some units, or else of an inferred trigger that has fired on one, or "".
+func (m *Monitor) keyOf(units []string) (key scrolls.Key) {
+	if g := declaringGlyph(m.world, units); g != nil {
+		return g.Key
+	}
+	for _, unit := range units {
+		key = cmp.Or(key, m.triggerKeys[unit])
+	}
+	return key
 }
 
 // Undo makes the monitor forget the changes that golem is about to roll back. It first reads the units' logs, which
@@ -274,6 +301,7 @@ func (m *Monitor) BeginLeaf() {
 		if len(m.restored) > 0 && u.opens.sawNone() && monotonicNow()-u.at >= settleTime {
 			u.files[0].Needs = restart
 			f := describe(u.files, "%s did not open the restored %s, so it may use the undone change until a %s.")
+			f.IsInStatus = false
 			m.staleAfterUndo = append(m.staleAfterUndo, f.withFix(m.host, "Run:", f.Fix))
 		}
 	}
@@ -317,6 +345,7 @@ func (m *Monitor) Result(ctx context.Context, isRolledBack bool) (r Result) {
 	isDeclared := func(p Pending) bool { return scrollOf(m.world, p.Path) != "" }
 	var zoneWarnings []Finding
 	for _, p := range stillPending(ctx, m.world, append(unloaded, zones...)) {
+		p.Fired = p.Fired || slices.ContainsFunc(m.fired, func(loads func(Pending) bool) bool { return loads(p) })
 		switch {
 		case p.At < m.began && !slices.ContainsFunc(m.skipped, p.isSameFile):
 		case p.Zone != "":
@@ -325,7 +354,6 @@ func (m *Monitor) Result(ctx context.Context, isRolledBack bool) (r Result) {
 			own = append(own, p)
 		}
 		p.Boot = m.host.BootID()
-		p.Fired = p.Fired || slices.ContainsFunc(m.fired, func(loads func(Pending) bool) bool { return loads(p) })
 		if p.scroll(m.world) != "" {
 			stored = append(stored, p)
 		}
@@ -335,15 +363,19 @@ func (m *Monitor) Result(ctx context.Context, isRolledBack bool) (r Result) {
 	}
 	r.PendingChanged = r.Pending != m.forecast.stored
 
-	canTrigger := func(p Pending) bool { return m.forecast.hasScroll && isDeclared(p) }
-	lockOuts := m.lockOuts(m.world)
+	canTrigger := func(p Pending) bool { return m.forecast.HasScroll && isDeclared(p) }
+	lockOuts := findingsOf(m.lockOuts(m.world))
 	own = slices.DeleteFunc(own, func(p Pending) bool {
-		return p.isUnreadable && slices.ContainsFunc(lockOuts, func(f Finding) bool { return f.Unit == p.Unit })
+		at := slices.IndexFunc(lockOuts, func(f Finding) bool { return p.isUnreadable && f.Unit == p.Unit })
+		if at >= 0 {
+			lockOuts[at].Fails = lockOuts[at].Fails || m.failsRun(m.world, p)
+		}
+		return at >= 0
 	})
 	services := m.advise(m.world, own, "%s reads %s, but was not %sed afterwards.", canTrigger)
-	tables := m.unbuiltTables(m.world, m.forecast.tablesBefore, m.forecast.hasScroll)
+	tables := findingsOf(m.unbuiltTables(m.world, m.forecast.tablesBefore, m.forecast.HasScroll))
 	r.NotInEffect = slices.Concat(
-		lockOuts, services, zoneWarnings, tables, m.omittedCommands(), m.staleAfterUndo, m.fileWarnings(m.world), m.unitFileWarnings(ctx),
+		lockOuts, services, zoneWarnings, tables, m.omittedCommands(), m.staleAfterUndo, findingsOf(m.fileFaults(m.world)), m.unitFileWarnings(ctx),
 	)
 	r.Ports = m.ports.changes(m.root, wallTime(m.began))
 	return r

@@ -78,7 +78,8 @@ func (o *Omitted) losesProgram(h *host.Host, t *port.Turn) bool {
 
 // isOmitted reports whether the warning about an omitted trigger covers a changed file.
 func (l *timeline) isOmitted(p Pending) bool {
-	return slices.ContainsFunc(l.omissions, func(o omission) bool {
+	needsOwnAnswer := p.change.cause == byNewGlyph && p.isCertain()
+	return !needsOwnAnswer && slices.ContainsFunc(l.omissions, func(o omission) bool {
 		return o.path == p.Path && (o.trigger.Unit == "" || slices.Contains(p.candidates(), o.trigger.Unit))
 	})
 }
@@ -87,7 +88,7 @@ func (l *timeline) isOmitted(p Pending) bool {
 func (l *timeline) omittedRestarts() (all []Pending) {
 	for _, o := range l.omissions {
 		p := Pending{Key: o.key, Path: o.path, Unit: o.trigger.Unit, Needs: restart, At: o.at, Loaded: o.from, RemovedFrom: l.lineage}
-		if p.Unit != "" && !p.isIgnored(l.ignore) && !slices.ContainsFunc(all, p.isSameFile) {
+		if p.Unit != "" && !l.mayWait(p) && !slices.ContainsFunc(all, p.isSameFile) {
 			all = append(all, p)
 		}
 	}
@@ -97,7 +98,7 @@ func (l *timeline) omittedRestarts() (all []Pending) {
 // omittedCommands returns a warning for each omitted command whose files change, unless the command can no longer run.
 func (l *timeline) omittedCommands() (all []Finding) {
 	for _, command := range l.omitted {
-		i := slices.IndexFunc(l.omissions, func(o omission) bool { return o.trigger == command && !isIgnored(l.ignore, "", o.path) })
+		i := slices.IndexFunc(l.omissions, func(o omission) bool { return o.trigger == command && !isIgnored(l.ignoredFor(o.key), "", o.path) })
 		if command.Unit != "" || command.cannotRun || i < 0 {
 			continue
 		}

@@ -44,18 +44,20 @@ type Pending struct {
 	IsProgram bool `json:"program,omitempty"`
 	// Fired reports that a trigger has fired for the file, so that no later run fires the trigger again.
 	Fired bool `json:"fired,omitempty"`
-	// RemovedFrom names the scroll that had a restart_on for the change, if the same run removed that service glyph.
-	// Path is then a key, unless the content of a file changed.
+	// RemovedFrom names the scroll from which the run removed the file's glyph, or a service glyph with a restart_on for the
+	// change. In the second case Path is a key, unless the content of a file changed.
 	RemovedFrom string `json:"removed_from,omitempty"`
+	// IsDoubtful reports that golem has only guessed the reader. Such a file fails no run, and no status.
+	IsDoubtful bool `json:"doubtful,omitempty"`
 
+	change         change // the zero value for a change of an earlier run
 	advisesRestart bool
 	startOnly      string // a changed setting that a reload does not apply
 	isUnreadable   bool   // the obstacle is the file's permissions
 }
 
 func newPending(c change, r reader, all []reader) Pending {
-	p := Pending{Key: c.key, Path: c.path, At: c.at, Unit: r.ID, Leaders: r.leaders(), Needs: r.needs}
-	p.advisesRestart = r.hasName("dnsmasq") // dnsmasq rereads only its hosts files on a reload, not its configuration
+	p := Pending{Key: c.key, Path: c.path, At: c.at, Unit: r.ID, Leaders: r.leaders(), Needs: r.needs, IsDoubtful: !r.isCertain, change: c}
 	for _, other := range all {
 		if r.isGuess && other.ID != r.ID {
 			p.Others = append(p.Others, other.ID)
@@ -86,6 +88,8 @@ func (p Pending) commandSubsystem() *subsystem {
 	return subsystemOf(p.Path)
 }
 
+func (p Pending) isCertain() bool { return !p.IsDoubtful }
+
 func (p Pending) isSameFile(other Pending) bool { return p.Path == other.Path && p.Unit == other.Unit }
 
 func (p Pending) isIgnored(patterns []string) bool {
@@ -105,10 +109,11 @@ const pendingTriggerAdvice = "Its trigger is pending. To fire it, with an undo i
 
 // awaitsTrigger reports whether an applied glyph has a trigger that has yet to fire for all of one unit's files.
 func awaitsTrigger(w *port.World, files []Pending) bool {
-	return !slices.ContainsFunc(files, func(p Pending) bool { return p.Fired || !p.hasAppliedTrigger(w) })
+	return !slices.ContainsFunc(files, func(p Pending) bool { return p.Fired || !p.hasAppliedTrigger(w, "") })
 }
 
-func (p Pending) hasAppliedTrigger(w *port.World) bool {
+// hasAppliedTrigger reports whether an applied glyph has a trigger that loads the file. The glyphs of the scroll except do not count.
+func (p Pending) hasAppliedTrigger(w *port.World, except string) bool {
 	for _, unit := range p.units() {
 		record := cmp.Or(w.Record(port.UnitSort, unit), w.Record(port.ProcessSort, strings.TrimSuffix(unit, ".service")))
 		if record == nil {
@@ -117,7 +122,7 @@ func (p Pending) hasAppliedTrigger(w *port.World) bool {
 		for _, layer := range record.Layers {
 			loads := func(t port.Trigger) bool { return p.isLoadedBy(t, layer.Glyph, record.Resource) }
 			isLeaving := w.Located && w.InForce(layer.Key) == nil
-			if !isLeaving && slices.ContainsFunc(port.TriggersOf(layer.Glyph), loads) {
+			if !isLeaving && layer.Lineage != except && slices.ContainsFunc(port.TriggersOf(layer.Glyph), loads) {
 				return true
 			}
 		}
@@ -223,30 +228,4 @@ func (p Pending) isMoot(w *port.World) bool {
 	}
 	now, err := w.Host.Observe(w.Dirs, p.Path, 0)
 	return err == nil && (version(now) == p.Loaded || now.Type == host.Dir)
-}
-
-// Status returns, by scroll name, warnings about services that have not loaded a changed file, and about unbuilt tables.
-// The string argument is the journal's encoded list of such files.
-func Status(ctx context.Context, w *port.World, stored string, ignore []string) map[string][]Finding {
-	all := slices.DeleteFunc(decodePending(w, stored), func(p Pending) bool { return p.isIgnored(ignore) })
-	byScroll, findings := map[string][]Pending{}, tableStatus(w, ignore)
-	for _, p := range stillPending(ctx, w, all) {
-		scroll := p.scroll(w)
-		if p.Zone != "" {
-			findings[scroll] = append(findings[scroll], p.describeZone(w.Host))
-		} else {
-			byScroll[scroll] = append(byScroll[scroll], p)
-		}
-	}
-	for scroll, own := range byScroll {
-		for _, files := range groupByUnit(own) {
-			f := describe(files, "%s has not been %[3]sed since %[2]s changed.")
-			instruction, fix := "Run:", f.Fix
-			if awaitsTrigger(w, files) {
-				instruction, fix = pendingTriggerAdvice, "golem apply"
-			}
-			findings[scroll] = append(findings[scroll], f.withFix(w.Host, instruction, fix))
-		}
-	}
-	return findings
 }

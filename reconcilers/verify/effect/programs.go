@@ -23,7 +23,7 @@ type replacedProgram struct {
 
 // addReplacedPrograms records the services whose programs t has just changed.
 func (m *Monitor) addReplacedPrograms(t *port.Turn, at time.Duration) {
-	c := change{key: changedKey(t), at: at}
+	c := newChange(t, at)
 	var files []string
 	switch r := t.Replacement; {
 	case c.key.Kind() == "command", c.key.Kind() == "archive":
@@ -39,7 +39,7 @@ func (m *Monitor) addReplacedPrograms(t *port.Turn, at time.Duration) {
 			if c.path = m.replacedProgramOf(process, files); c.path == "" {
 				continue
 			}
-			p := newPending(c, reader{service: s, needs: restart}, nil)
+			p := newPending(c, reader{service: s, needs: restart, isCertain: true}, nil)
 			p.Loaded, p.IsProgram = c.from, true
 			if i := slices.IndexFunc(m.earlier, p.isSameFile); i >= 0 {
 				p.Loaded = m.earlier[i].Loaded
@@ -83,7 +83,7 @@ func (m *Monitor) replacedProgramOf(p proc.Process, changed []string) string {
 // withPrograms adds the replaced programs to a list of pending files. Of several changes of one program, the last counts.
 func (m *Monitor) withPrograms(all []Pending) []Pending {
 	for _, p := range m.programs {
-		if !p.isIgnored(m.ignore) && !m.isOmitted(p.Pending) {
+		if !m.mayWait(p.Pending) && !m.isOmitted(p.Pending) {
 			all = append(slices.DeleteFunc(all, p.isSameFile), p.Pending)
 		}
 	}

@@ -35,6 +35,13 @@ var onlySettings = map[string][]string{
 	"/etc/docker":  {"daemon.json"},
 }
 
+// isAmongOnlySettings reports whether onlySettings has a file, or says nothing about the file's directory.
+func isAmongOnlySettings(file string) bool {
+	top := topOf(file)
+	isListed := func(name string) bool { return file == top+"/"+name || host.Beneath(file, top+"/"+name+".d") }
+	return onlySettings[top] == nil || slices.ContainsFunc(onlySettings[top], isListed)
+}
+
 // A reader is a service that loads a file only when it is reloaded or restarted.
 type reader struct {
 	*service
@@ -42,49 +49,47 @@ type reader struct {
 	// isGuess is true if the service was inferred from the file's location, because no unit names the file. If several
 	// services are guessed, reloading any of them counts as loading the file.
 	isGuess bool
+	// isCertain is true if the service's unit, its settings or its package show that it reads the file.
+	isCertain bool
 }
 
 // A readerIndex finds the services that read a configuration file. It covers those that were active when it was built.
 type readerIndex struct {
 	host      *host.Host
 	services  []*service
-	packages  []dpkg.Source         // nil until needed
-	mentions  []mention             // of certificates; nil until needed
-	named     []mention             // of all absolute paths; nil until needed
-	byPackage map[string][]*service // maps a path like /etc/nginx to the services of the package that owns it
+	packages  []dpkg.Source            // nil until needed
+	mentions  []mention                // of certificates; nil until needed
+	named     []mention                // of all absolute paths; nil until needed
+	trees     map[string]*settingsTree // by unit; each is read when it is needed
+	byPackage map[string][]*service    // maps a path like /etc/nginx to the services of the package that owns it
 }
 
-func newReaderIndex(h *host.Host) *readerIndex {
-	return &readerIndex{host: h, services: listServices(h), byPackage: map[string][]*service{}}
+func newReaderIndex(h *host.Host, units []string) *readerIndex {
+	return &readerIndex{host: h, services: listServices(h, units), trees: map[string]*settingsTree{}, byPackage: map[string][]*service{}}
 }
 
 func (x *readerIndex) filter(keep func(*service) bool) []*service {
 	return slices.DeleteFunc(slices.Clone(x.services), func(s *service) bool { return !keep(s) })
 }
 
-// readersOf returns the services whose units name a file. If there are none, it guesses from the file's directory.
+// readersOf returns the services whose units or settings name a file. If there are none, it guesses from the file's directory.
 func (x *readerIndex) readersOf(file string) (all []reader) {
 	if readAtEachUse().MatchString(file) {
 		return nil
 	}
-	needs := func(s *service) string {
-		if s.canReload() && !host.Beneath(file, "/etc/default") {
-			return reload
-		}
-		return restart
-	}
+	subsystem := subsystemOf(file)
 	for _, s := range x.services {
 		switch {
 		case s.hasUnitFile(file) || slices.ContainsFunc(s.environmentFiles(), matcherOf(file)):
 			if s.hasProcess {
-				all = append(all, reader{s, restart, false})
+				all = append(all, reader{service: s, needs: restart, isCertain: true})
 			}
-		case slices.Contains(s.arguments, file):
-			all = append(all, reader{s, needs(s), false})
+		case slices.Contains(s.arguments, file), subsystem == nil && x.loads(s, file):
+			all = append(all, reader{service: s, needs: s.actionFor(file), isCertain: true})
 		}
 	}
-	if s := subsystemOf(file); s != nil && len(all) == 0 {
-		return s.readers(x)
+	if subsystem != nil && len(all) == 0 {
+		return subsystem.readers(x)
 	}
 	if len(all) > 0 || !host.Beneath(file, "/etc") || !x.mayBeSettings(file) {
 		return all
@@ -92,12 +97,39 @@ func (x *readerIndex) readersOf(file string) (all []reader) {
 	guesses := x.guessReaders(file)
 	anyHasProcess := slices.ContainsFunc(guesses, func(s *service) bool { return s.hasProcess })
 	for _, s := range guesses {
-		isUmbrella := path.Base(s.Value("ExecStart")) == "true"
-		if s.hasProcess || (!anyHasProcess && !isUmbrella) {
-			all = append(all, reader{s, needs(s), true})
+		mayRead := s.hasProcess || (!anyHasProcess && !s.isUmbrella())
+		if mayRead && !x.settingsOf(s).rulesOut(file) {
+			all = append(all, reader{service: s, needs: s.actionFor(file), isGuess: true, isCertain: s.hasProcess && s.isNamedLike(file)})
 		}
 	}
 	return all
+}
+
+// loads reports whether a file is among the settings that a service loads.
+func (x *readerIndex) loads(s *service, file string) bool {
+	hasSettings := len(s.arguments) > 0 || knownServerOf(s.ID).settings != ""
+	return hasSettings && !s.isUmbrella() && s.mayRead(file) && x.settingsOf(s).has(file)
+}
+
+// isUmbrella reports whether the service only stands for its instances, as postgresql does.
+func (s *service) isUmbrella() bool { return path.Base(s.Value("ExecStart")) == "true" }
+
+// actionFor returns the action by which the service loads a file of its settings.
+func (s *service) actionFor(file string) string {
+	if s.canReload() && !host.Beneath(file, "/etc/default") && knownServerOf(s.ID).reload != uselessReload {
+		return reload
+	}
+	return restart
+}
+
+// mainSettings captures the name in a path like /etc/NAME.conf or /etc/NAME/NAME.yml.
+var mainSettings = pattern.Of(`^/etc/(?:[^/]+/)?([^/]+)\.(?:conf|cfg|ini|ya?ml|toml|json)$`)
+
+// isNamedLike reports whether a file is, by its name, the main settings of a package's service or of one of systemd's daemons.
+func (s *service) isNamedLike(file string) bool {
+	name := mainSettings().FindStringSubmatch(file)
+	isDaemonsFile := systemdSettings().MatchString(file) && path.Ext(file) == ".conf"
+	return isDaemonsFile || (name != nil && s.hasName(name[1]) && !host.Beneath(s.File, "/etc"))
 }
 
 func matcherOf(file string) func(pattern string) bool {
@@ -124,7 +156,7 @@ func (s *service) hasUnitFile(file string) bool {
 
 // topOf shortens a path to its first component below /etc or /etc/default: /etc/nginx for /etc/nginx/conf.d/a.conf.
 func topOf(file string) string {
-	for path.Dir(file) != "/etc" && path.Dir(file) != "/etc/default" {
+	for host.Beneath(file, "/etc") && path.Dir(file) != "/etc" && path.Dir(file) != "/etc/default" {
 		file = path.Dir(file)
 	}
 	return file
@@ -133,8 +165,8 @@ func topOf(file string) string {
 // mayBeSettings reports whether a file that no unit names may be part of a server's configuration.
 func (x *readerIndex) mayBeSettings(file string) bool {
 	top := topOf(file)
-	if names := onlySettings[top]; names != nil {
-		return slices.ContainsFunc(names, func(n string) bool { return file == top+"/"+n || host.Beneath(file, top+"/"+n+".d") })
+	if onlySettings[top] != nil {
+		return isAmongOnlySettings(file)
 	}
 	if top == "/etc/systemd" {
 		return systemdSettings().MatchString(file)

@@ -36,7 +36,7 @@ func TestServicesThatReadAFileAreFoundByUnitSettingsNameOrPackage(t *testing.T) 
 	}
 	defer h.Close()
 	h.Booted = true
-	index := newReaderIndex(h)
+	index := newReaderIndex(h, activeUnits(h, "*.service"))
 	for want, files := range map[string]string{
 		"reload ssh":                "ssh/sshd_config ssh/sshd_config.d/a.conf",
 		"restart ssh":               "default/ssh systemd/system/ssh.service systemd/system/ssh.service.d/a.conf",

@@ -1,6 +1,7 @@
 package effect
 
 import (
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,17 +27,24 @@ type service struct {
 
 var etcPath = pattern.Of(`(?:^|[^\w./-]|-\w)(/etc/[\w./@+-]*\w)`)
 
-// listServices returns the active long-running services. One-off jobs are omitted, because they reread their files at
+// activeUnits returns the names of the active units that match a glob.
+func activeUnits(h *host.Host, glob string) (names []string) {
+	for _, link := range rootfs.Root(h.Root).Glob(invocationPrefix + glob) {
+		names = append(names, strings.TrimPrefix(link, invocationPrefix))
+	}
+	return names
+}
+
+// listServices returns the long-running ones of some services. One-off jobs are omitted, because they reread their files at
 // each run.
-func listServices(h *host.Host) (all []*service) {
-	root := rootfs.Root(h.Root)
-	links := root.Glob(invocationPrefix + "*.service")
-	if !h.IsUp() || len(links) == 0 {
+func listServices(h *host.Host, names []string) (all []*service) {
+	if !h.IsUp() || len(names) == 0 {
 		return nil
 	}
+	root := rootfs.Root(h.Root)
 	index := unitfiles.Read(root)
-	for _, link := range links {
-		u := index.Unit(strings.TrimPrefix(link, invocationPrefix))
+	for _, name := range names {
+		u := index.Unit(name)
 		runsOnce := u.Value("Type") == "oneshot" && !u.IsOn("RemainAfterExit")
 		isScheduled := index.Unit(strings.TrimSuffix(u.ID, ".service")+".timer").File != ""
 		servesOneClient := u.Value("StandardInput") == "socket"
@@ -60,6 +68,19 @@ func listServices(h *host.Host) (all []*service) {
 		all = append(all, s)
 	}
 	return all
+}
+
+// startTimeOf returns when an active unit was started, or the zero time.
+func startTimeOf(h *host.Host, unit string) (started time.Time) {
+	if link, err := os.Lstat(rootfs.Root(h.Root).Path(invocationPrefix + unit)); err == nil {
+		return link.ModTime()
+	}
+	return started
+}
+
+// hasSocket reports whether a service runs under an active socket of its own name.
+func hasSocket(h *host.Host, unit string) bool {
+	return len(activeUnits(h, strings.TrimSuffix(unit, ".service")+".socket")) > 0
 }
 
 // leaders returns the services that pass a reload or restart on to s, as postgresql does to postgresql@15-main.

@@ -15,9 +15,11 @@ import (
 	"golem/internal/pattern"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/rootfs"
+	"golem/reconcilers/port"
 	"golem/reconcilers/system/apparmor"
 	"golem/reconcilers/system/sysctl"
 	"golem/reconcilers/system/systemd"
+	"golem/scrolls"
 )
 
 // This file reads from the running system whether a subsystem has loaded a file. In doubt, the answer is yes, and
@@ -120,4 +122,24 @@ func parametersIn(root rootfs.Root, isSelected func(file string) bool) map[strin
 		}
 	}
 	return values
+}
+
+// withoutPlanned returns the text of a file in tmpfiles.d or sysctl.d without the lines that other glyphs of the run put into effect.
+func withoutPlanned(w *port.World, file, text string) (rest string) {
+	if host.Beneath(file, caDir) {
+		return text
+	}
+	for line := range strings.Lines(text) {
+		isPlanned := false
+		if rule := tmpfilesRule().FindStringSubmatch(line); rule != nil {
+			_, isPlanned = w.Planned(rule[2])
+		}
+		for name := range sysctl.Parse(line) {
+			isPlanned = isPlanned || w.InForce(scrolls.MakeKey("sysctl", name)) != nil
+		}
+		if !isPlanned {
+			rest += line
+		}
+	}
+	return rest
 }

@@ -97,12 +97,12 @@ func subsystemOf(file string) *subsystem {
 // readers returns the subsystem's active unit. Without one, it returns a reader with no name if a command can load the files.
 func (s *subsystem) readers(x *readerIndex) []reader {
 	if active := x.filter(func(u *service) bool { return u.ID == s.unit }); len(active) > 0 {
-		return []reader{{service: active[0], needs: s.needs}}
+		return []reader{{service: active[0], needs: s.needs, isCertain: true}}
 	}
 	if s.program == "" || rootfs.Root(x.host.Root).Program(s.program) == "" {
 		return nil
 	}
-	return []reader{{service: &service{Unit: &unitfiles.Unit{}}, needs: restart}}
+	return []reader{{service: &service{Unit: &unitfiles.Unit{}}, needs: restart, isCertain: true}}
 }
 
 // hasLoaded reports whether the host shows that a changed file is in effect.

@@ -14,6 +14,7 @@ import (
 	"golem/reconcilers/host/rootfs"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/systemd"
+	"golem/scrolls"
 )
 
 // Postfix never reads the text of a lookup table like hash:/etc/postfix/virtual, but only a file that postmap builds from
@@ -88,8 +89,8 @@ const (
 	isOutdated = "is older than its source"
 )
 
-// fault returns isMissing, isOutdated, or "" for a table that is in effect.
-func (t table) fault(root rootfs.Root) string {
+// defect returns isMissing, isOutdated, or "" for a table that is in effect.
+func (t table) defect(root rootfs.Root) string {
 	if root.Lacks(t.built()) {
 		return isMissing
 	}
@@ -106,9 +107,9 @@ func (t table) isIgnored(patterns []string) bool {
 }
 
 // describe returns the warning about a table, with the command that builds it as the fix.
-func (t table) describe(key, fault string) Finding {
-	reason := fmt.Sprintf("Postfix reads the table %s, which %s.", host.Quoted(t.built()), fault)
-	return Finding{Key: key, Unit: "postfix.service", Reason: reason, Fix: host.CommandText(t.buildCommand())}
+func (t table) describe(key, defect string) Finding {
+	reason := fmt.Sprintf("Postfix reads the table %s, which %s.", host.Quoted(t.built()), defect)
+	return Finding{Key: key, Unit: "postfix.service", Reason: reason, Fix: host.CommandText(t.buildCommand()), Fails: true, IsInStatus: true}
 }
 
 // commandBlock returns the block that makes a scroll build the table.
@@ -127,9 +128,9 @@ func (l *timeline) lastChange(file string) (c change, isChanged bool) {
 	return change{}, false
 }
 
-// unbuiltTables returns a warning for each table that is not in effect after the run, if the run changes its source or
+// unbuiltTables returns a fault for each table that is not in effect after the run, if the run changes its source or
 // makes main.cf name it. The argument before has the tables from before the run.
-func (l *timeline) unbuiltTables(w *port.World, before []table, hasScroll bool) (all []Finding) {
+func (l *timeline) unbuiltTables(w *port.World, before []table, hasScroll bool) (all []fault) {
 	if len(l.changes) == 0 || !hasPostfix(l.host) || systemd.RemovedWith(w, "postfix.service") != "" {
 		return nil
 	}
@@ -145,28 +146,31 @@ func (l *timeline) unbuiltTables(w *port.World, before []table, hasScroll bool) 
 			cause = settings
 		}
 		isNew := changesSettings && !slices.Contains(before, t)
-		if (!changesSource && !isNew) || t.isIgnored(l.ignore) {
+		if (!changesSource && !isNew) || t.isIgnored(l.ignoredFor(cause.key)) {
 			continue
 		}
-		fault := t.fault(root)
+		defect := t.defect(root)
 		if !l.isRun {
 			if cause.isWritten && changesSource && hasScroll { // an undo may restore the source's old time
-				fault = cmp.Or(fault, isOutdated)
+				defect = cmp.Or(defect, isOutdated)
 			}
-			if fault == "" || l.mayBuild(t, cause) {
+			if defect == "" || l.mayBuild(t, cause) {
 				continue
 			}
-			fault = "this run does not build from " + host.Quoted(t.source)
+			defect = "this run does not build from " + host.Quoted(t.source)
 		}
-		if fault == "" {
+		if defect == "" {
 			continue
 		}
-		f := t.describe(string(cause.key), fault)
+		f := fault{change: cause, finding: t.describe(string(cause.key), defect)}
+		f.finding.Fails = cause.cause != byRemoval || l.isRollback
 		if hasScroll && changesSource {
-			all = append(all, f.withFix(l.host, "Add to the scroll:", t.commandBlock()))
+			f.harm, f.cure = strings.TrimSuffix(f.finding.Reason, "."), snippet{text: t.commandBlock()}
+			f.finding = f.finding.withFix(l.host, "Add to the scroll:", t.commandBlock())
 		} else {
-			all = append(all, f.withFix(l.host, "Run:", f.Fix))
+			f.finding = f.finding.withFix(l.host, "Run:", f.finding.Fix)
 		}
+		all = append(all, f)
 	}
 	return all
 }
@@ -187,7 +191,7 @@ func unbuiltFrom(h *host.Host, unit string, changed []string) (files []string) {
 		return nil
 	}
 	for _, t := range currentTables(h) {
-		if slices.Contains(changed, t.source) && t.fault(rootfs.Root(h.Root)) != "" {
+		if slices.Contains(changed, t.source) && t.defect(rootfs.Root(h.Root)) != "" {
 			files = append(files, t.built())
 		}
 	}
@@ -196,16 +200,20 @@ func unbuiltFrom(h *host.Host, unit string, changed []string) (files []string) {
 
 // tableStatus returns, by scroll name, warnings about the tables that are not in effect. A table belongs to the scroll that
 // declares its source. A missing one otherwise belongs to the scroll that declares main.cf.
-func tableStatus(w *port.World, ignore []string) map[string][]Finding {
+func tableStatus(w *port.World, ignored func(scrolls.Key) []string) map[string][]Finding {
 	findings := map[string][]Finding{}
 	for _, t := range currentTables(w.Host) {
-		fault, declared := t.fault(rootfs.Root(w.Host.Root)), t.source
-		if fault == isMissing && scrollOf(w, declared) == "" {
+		defect, declared := t.defect(rootfs.Root(w.Host.Root)), t.source
+		if defect == isMissing && scrollOf(w, declared) == "" {
 			declared = postfixSettings
 		}
-		if scroll := scrollOf(w, declared); fault != "" && scroll != "" && !t.isIgnored(ignore) {
-			layers := w.Record(port.PathSort, declared).Layers
-			f := t.describe(string(layers[len(layers)-1].Glyph.Key), fault)
+		scroll := scrollOf(w, declared)
+		if defect == "" || scroll == "" {
+			continue
+		}
+		layers := w.Record(port.PathSort, declared).Layers
+		if key := layers[len(layers)-1].Glyph.Key; !t.isIgnored(ignored(key)) {
+			f := t.describe(string(key), defect)
 			findings[scroll] = append(findings[scroll], f.withFix(w.Host, "Run:", f.Fix))
 		}
 	}

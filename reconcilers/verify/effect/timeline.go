@@ -22,6 +22,34 @@ type change struct {
 	at        time.Duration
 	from, to  string // versions of the content; empty if a command changes the file
 	isWritten bool   // golem itself writes the file or link
+	leaf      string
+	cause     cause
+	// editedAt is the time of the hand edit that a repair undoes.
+	editedAt time.Time
+}
+
+// A cause is the reason for a change.
+type cause int
+
+const (
+	byRepair cause = iota
+	byNewGlyph
+	byRemoval
+)
+
+// unknownVersion stands for a content that is known only during the run.
+const unknownVersion = "unknown"
+
+// newChange returns the change of t's resource, without its versions.
+func newChange(t *port.Turn, at time.Duration) change {
+	c := change{path: t.Resource, key: changedKey(t), step: t.Step, at: at, leaf: t.Leaf}
+	switch {
+	case t.CreatesOrChanges(c.key):
+		c.cause = byNewGlyph
+	case t.Drop[c.key] != nil:
+		c.cause = byRemoval
+	}
+	return c
 }
 
 // version identifies the content of a file or link.
@@ -29,14 +57,25 @@ func version(n host.Node) string { return string(n.Type) + ":" + n.Hash + string
 
 // changesOf returns the files whose content the planned change t modifies.
 func changesOf(t *port.Turn, at time.Duration) (all []change) {
-	if !t.Acts || t.Step == nil || len(t.Step.Glyphs) == 0 {
+	if t.Step == nil || len(t.Step.Glyphs) == 0 {
 		return nil
 	}
-	c := change{path: t.Resource, key: changedKey(t), step: t.Step, at: at}
-	r := t.Replacement
+	c, r := newChange(t, at), t.Replacement
+	if t.Deferred != nil && t.Sort == port.PathSort {
+		c.to, c.isWritten = unknownVersion, true
+		if triggers.WritesOneFile(c.key.Kind()) && mayBeRead(c.path) {
+			return []change{c}
+		}
+	}
+	if !t.Acts {
+		return nil
+	}
 	isSettingsFile := isSettingsTurn(t) && r.From.Type != host.Dir && r.To.Type != host.Dir
 	if isSettingsFile && !r.From.SameContent(r.To) {
 		c.from, c.to, c.isWritten = version(r.From), version(r.To), r.To.Type != host.Absent
+		if c.cause == byRepair && r.From.Mtime != 0 {
+			c.editedAt = time.Unix(0, r.From.Mtime)
+		}
 		return []change{c}
 	}
 	for _, c.path = range slices.Compact(slices.Sorted(slices.Values(t.Touches))) {
@@ -48,11 +87,13 @@ func changesOf(t *port.Turn, at time.Duration) (all []change) {
 }
 
 func isSettingsTurn(t *port.Turn) bool {
-	if t.Sort != port.PathSort || t.Replacement == nil {
-		return false
-	}
-	isAuthority := host.Beneath(t.Resource, caDir) && subsystemOf(t.Resource) != nil
-	return host.Beneath(t.Resource, "/etc") || isAuthority || isCertificate(t.Resource)
+	return t.Sort == port.PathSort && t.Replacement != nil && mayBeRead(t.Resource)
+}
+
+// mayBeRead reports whether golem looks for the services that read a file.
+func mayBeRead(file string) bool {
+	isAuthority := host.Beneath(file, caDir) && subsystemOf(file) != nil
+	return host.Beneath(file, "/etc") || isAuthority || isCertificate(file) || isZoneFile(file)
 }
 
 // changedKey picks the glyph to name in a warning about t. It prefers a changed glyph that stays declared.
@@ -77,14 +118,19 @@ type action struct {
 
 // A timeline orders a run's file changes and systemctl actions: by a counter in a plan, by the monotonic clock in an apply.
 type timeline struct {
-	host      *host.Host
-	ignore    []string // the patterns of ignore_checks
-	lineage   string
-	isRun     bool // false for a plan
-	changes   []change
-	actions   []action
-	omitted   []*Omitted
-	omissions []omission
+	host   *host.Host
+	ignore []string // the patterns of ignore_checks for the whole run
+	// ignoreFor returns the patterns of ignore_checks in the policy of a glyph's leaf.
+	ignoreFor func(scrolls.Key) []string
+	// writtenTriggers has the triggers of the scroll, also those of the glyphs that the run leaves out.
+	writtenTriggers []WrittenTrigger
+	lineage         string
+	isRun           bool // false for a plan
+	isRollback      bool
+	changes         []change
+	actions         []action
+	omitted         []*Omitted
+	omissions       []omission
 	// handlers holds the triggered_by lists of commands that reload a server themselves, like `rndc reload`.
 	handlers []triggers.Watch
 	// needsNoRestart has the changed unit files that a daemon-reload puts into effect.
@@ -108,7 +154,7 @@ type timeline struct {
 
 func (l *timeline) readers() *readerIndex {
 	if l.index == nil {
-		l.index = newReaderIndex(l.host)
+		l.index = newReaderIndex(l.host, activeUnits(l.host, "*.service"))
 	}
 	return l.index
 }
@@ -127,10 +173,10 @@ func (l *timeline) addHandler(g *scrolls.Glyph, argument string) {
 
 // addChanges records the files that t changes, and the reload commands that it runs, also as an undo.
 func (l *timeline) addChanges(t *port.Turn, at time.Duration) {
+	l.changes = append(l.changes, changesOf(t, at)...)
 	if !t.Acts {
 		return
 	}
-	l.lineage, l.changes = t.Lineage, append(l.changes, changesOf(t, at)...)
 	l.addOmissions(t, at)
 	l.addWritten(t)
 	l.addPermissions(t, at)
@@ -158,9 +204,9 @@ func (l *timeline) isLoaded(p Pending) bool {
 // omits a file that was changed back to the version that the service has loaded. The argument has the pairs from
 // previous runs.
 func (l *timeline) pendingFiles(earlier []Pending) (all []Pending) {
-	all = l.omittedRestarts()
+	omitted := l.omittedRestarts()
 	if len(l.changes) == 0 || len(l.readers().services) == 0 {
-		return all
+		return omitted
 	}
 	first, last := map[string]change{}, map[string]change{}
 	for i, c := range l.changes {
@@ -172,23 +218,47 @@ func (l *timeline) pendingFiles(earlier []Pending) (all []Pending) {
 		if c != last[c.path] || l.needsNoRestart[c.path] || isUnloaded {
 			continue
 		}
-		readers := l.readers().readersOfChange(c)
-		for _, r := range readers {
-			p := newPending(c, r, readers)
-			if setting := l.startOnly[c.path]; setting != "" && knownServerOf(r.ID).startOnly != nil {
-				p.Needs, p.startOnly = restart, setting
-			}
-			p.Loaded = first[c.path].from
-			if i := slices.IndexFunc(earlier, p.isSameFile); i >= 0 {
-				p.Loaded = earlier[i].Loaded
-			}
-			isRestored := c.to != "" && c.to == p.Loaded
-			isByOwnTool := c.to == "" && !r.hasProcess // a command like `ufw allow` also applies its change
-			needsWarning := !p.isIgnored(l.ignore) && !l.isOmitted(p)
-			if !isRestored && !isByOwnTool && needsWarning {
-				all = append(all, p)
-			}
+		all = append(all, l.pendingOf(c, first[c.path].from, l.readers().readersOfChange(c), earlier)...)
+	}
+	return append(slices.DeleteFunc(omitted, func(p Pending) bool { return slices.ContainsFunc(all, p.isSameFile) }), all...)
+}
+
+// pendingOf pairs a change with those of its readers that run with another version of the file. before is the version at the
+// start of the run.
+func (l *timeline) pendingOf(c change, before string, readers []reader, earlier []Pending) (all []Pending) {
+	for _, r := range readers {
+		p := newPending(c, r, readers)
+		server := knownServerOf(r.ID)
+		if setting := l.startOnly[c.path]; setting != "" && server.startOnly != nil {
+			p.Needs, p.startOnly = restart, setting
+		}
+		p.advisesRestart = server.reload == unreliableReload || (isSshd(r.ID) && hasSocket(l.host, r.ID))
+		p.Loaded = before
+		if c.cause == byRemoval {
+			p.RemovedFrom = l.lineage
+		}
+		at := slices.IndexFunc(earlier, p.isSameFile)
+		if at >= 0 {
+			p.Loaded = earlier[at].Loaded
+		}
+		isRestored := c.to != "" && c.to == p.Loaded
+		hasMissedEdit := at < 0 && p.Needs == restart && r.ID != "" && c.editedAt.After(startTimeOf(l.host, r.ID))
+		isByOwnTool := c.to == "" && !r.hasProcess // a command like `ufw allow` also applies its change
+		isUnchanged := isRestored || hasMissedEdit || isByOwnTool
+		if !isUnchanged && !l.mayWait(p) && !l.isOmitted(p) {
+			all = append(all, p)
 		}
 	}
 	return all
 }
+
+// isSshd reports whether a unit is that of sshd, which does not survive a reload under its socket.
+func isSshd(unit string) bool { return unit == "ssh.service" || unit == "sshd.service" }
+
+// ignoredFor returns the patterns of ignore_checks that hold for a glyph.
+func (l *timeline) ignoredFor(key scrolls.Key) []string {
+	return slices.Concat(l.ignore, l.ignoreFor(key))
+}
+
+// mayWait reports whether ignore_checks says that a change need not be in effect.
+func (l *timeline) mayWait(p Pending) bool { return p.isIgnored(l.ignoredFor(p.Key)) }

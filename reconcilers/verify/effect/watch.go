@@ -239,8 +239,8 @@ func (m *Monitor) unitFileWarnings(ctx context.Context) (all []Finding) {
 				quotes = appendNew(quotes, m.redact(unit, line, []scrolls.Key{c.key}))
 			}
 		}
-		if len(quotes) > 0 && !isIgnored(m.ignore, unit, c.path) {
-			all = append(all, Finding{Key: string(c.key), Unit: unit, Reason: "systemd says: " + strings.Join(quotes, " ")})
+		if len(quotes) > 0 && !isIgnored(m.ignoredFor(c.key), unit, c.path) {
+			all = append(all, Finding{Key: string(c.key), Unit: unit, Reason: "systemd says: " + strings.Join(quotes, " "), Fails: c.cause == byNewGlyph})
 		}
 	}
 	return all

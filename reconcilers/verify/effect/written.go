@@ -1,7 +1,6 @@
 package effect
 
 import (
-	"cmp"
 	"io"
 	"slices"
 	"strings"
@@ -9,19 +8,15 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/rootfs"
 	"golem/reconcilers/port"
-	"golem/scrolls"
-	"golem/state"
 )
 
 // A written is a file that a run writes or removes, and that golem examines for mistakes at the run's end.
 type written struct {
-	path         string
-	key          scrolls.Key
-	step         *state.Step
+	change
 	isDeclared   bool
 	text, target string
 	isTextKnown  bool
-	whyIgnored   string
+	ignored      mistake
 }
 
 // isExamined reports whether golem needs a file's text to find mistakes.
@@ -35,7 +30,7 @@ func (l *timeline) addWritten(t *port.Turn) {
 	if t.Step == nil || len(t.Step.Glyphs) == 0 {
 		return
 	}
-	file := written{path: t.Resource, key: changedKey(t), step: t.Step, isDeclared: len(t.Set) > 0}
+	file := written{change: newChange(t, 0), isDeclared: len(t.Set) > 0}
 	if file.key.Kind() == "hostname" && file.isDeclared {
 		file.path, file.text = hostnameFile, port.Str(t.Set[0].Attrs, "name")
 		l.written = append(l.written, file)
@@ -46,7 +41,7 @@ func (l *timeline) addWritten(t *port.Turn) {
 	}
 	r, needsText := t.Replacement, isExamined(file.path)
 	if r != nil && file.isDeclared {
-		file.whyIgnored = whyIgnored(l.host, file.path, r.To)
+		file.ignored = whyIgnored(l.host, file.path, r.To)
 	}
 	if r != nil && needsText {
 		file.text, file.isTextKnown = l.textOf(file.path, r.To)
@@ -55,7 +50,7 @@ func (l *timeline) addWritten(t *port.Turn) {
 	if !l.isRun && file.isTextKnown && sysctlFile().MatchString(file.path) {
 		l.sysctlBefore[file.path] = rootfs.Root(l.host.Root).Read(file.path)
 	}
-	if needsText || file.whyIgnored != "" || l.lastWritten(file.path) != nil {
+	if needsText || file.ignored.text != "" || l.lastWritten(file.path) != nil {
 		l.written = append(l.written, file)
 	}
 }
@@ -93,24 +88,33 @@ func (l *timeline) textAfter(file string) string {
 }
 
 // isInEffectAlready reports whether the running system agrees with the planned text of a subsystem's file.
-func (l *timeline) isInEffectAlready(p Pending) bool {
+func (l *timeline) isInEffectAlready(w *port.World, p Pending) bool {
 	s, last := p.subsystem(), l.lastWritten(p.Path)
 	if s == nil || s.matches == nil || last == nil {
 		return false
 	}
-	return !last.isTextKnown || s.matches(l.host, p.Path, last.text)
+	return !last.isTextKnown || s.matches(l.host, p.Path, withoutPlanned(w, p.Path, last.text))
 }
 
-// fileWarnings returns a warning for each written file that its reader ignores or misreads, sorted by key.
-func (l *timeline) fileWarnings(w *port.World) (all []Finding) {
+// fileFaults returns a fault for each written file that its reader ignores or misreads, sorted by key.
+func (l *timeline) fileFaults(w *port.World) (all []fault) {
 	for i, file := range l.written {
-		if l.lastWritten(file.path) != &l.written[i] || isIgnored(l.ignore, "", file.path) {
+		if l.lastWritten(file.path) != &l.written[i] || isIgnored(l.ignoredFor(file.key), "", file.path) {
 			continue
 		}
-		if why := cmp.Or(file.whyIgnored, l.mistakeIn(w, file)); why != "" {
-			all = append(all, Finding{Key: string(file.key), Reason: w.Host.Secrets.Redact(why)})
+		found := file.ignored
+		if found.text == "" {
+			found = l.mistakeIn(w, file)
 		}
+		if found.text == "" {
+			continue
+		}
+		f := fault{change: file.change, finding: Finding{Key: string(file.key), Reason: w.Host.Secrets.Redact(found.text)}}
+		if found.isCertain {
+			f.harm, f.cure = strings.TrimSuffix(found.text, "."), snippet{text: found.cure, into: file.key}
+		}
+		all = append(all, f)
 	}
-	slices.SortFunc(all, func(a, b Finding) int { return strings.Compare(a.Key, b.Key) })
+	slices.SortFunc(all, func(a, b fault) int { return strings.Compare(a.finding.Key, b.finding.Key) })
 	return all
 }

@@ -20,7 +20,7 @@ import (
 // BIND loads each zone by itself, so a successful reload proves nothing about one zone's file. It refuses a signed zone whose
 // serial has not risen, as after each undo, and it skips a dynamic zone without a word. Its log names zones, and not files.
 
-const bindUnit = "named.service"
+const bindUnit, bindProgram = "named.service", "/usr/sbin/named"
 
 // A zone is a primary zone of BIND.
 type zone struct {
@@ -154,7 +154,7 @@ func (m *Monitor) unloadedZones(ctx context.Context) (all []Pending) {
 	}
 	lines := readBindLog(ctx, m.host, m.began)
 	for _, z := range zones {
-		if p := m.pendingZone(z, writesByFile[z.file], lines); p.Obstacle != "" && !p.isIgnored(m.ignore) {
+		if p := m.pendingZone(z, writesByFile[z.file], lines); p.Obstacle != "" && !m.mayWait(p) {
 			all = append(all, p)
 		}
 	}
@@ -191,5 +191,5 @@ func (p Pending) isZoneLoaded(ctx context.Context, h *host.Host) bool {
 // describeZone returns the warning about a pending zone. No command loads such a file, so the warning has no Fix.
 func (p Pending) describeZone(h *host.Host) Finding {
 	reason := fmt.Sprintf("%s has not loaded the zone %s from %s. %s.", p.Unit, host.Quoted(p.Zone), host.Quoted(p.Path), p.Obstacle)
-	return Finding{Key: string(p.Key), Unit: p.Unit, Reason: h.Secrets.Redact(reason)}
+	return Finding{Fails: true, IsInStatus: true, Key: string(p.Key), Unit: p.Unit, Reason: h.Secrets.Redact(reason)}
 }

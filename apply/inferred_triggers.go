@@ -1,0 +1,25 @@
+package apply
+
+import (
+	"context"
+
+	"golem/reconcilers/port/due"
+)
+
+// inferTriggers queues a reload or restart for each service that this run has started before it changed one of the service's files.
+// The plan has named those that it could foresee, and does not know the units of other packages.
+func (x *executor) inferTriggers(ctx context.Context) error {
+	needs := x.monitor.Infer(ctx)
+	for _, need := range needs {
+		t := x.plan.AddTriggerFor(need)
+		id := dueIDOf(t)
+		x.triggers.AddToUnit(id, t.Resource, t.Action, false)
+		x.triggers.stored.bodies[id] = t.DueBody(false)
+		x.triggers.Request(id, due.Cause{Leaf: need.Leaf, Key: string(need.Key), Step: need.Step.ID})
+	}
+	if len(needs) == 0 {
+		return nil
+	}
+	x.record.triggers.Triggers = logTriggers(x.plan)
+	return x.writer.journal.Do(x.record.storeTriggers) // not through the writer, whose queue may need a sync first
+}

@@ -1,0 +1,119 @@
+package effect
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+// A plan refuses a glyph that it would create or change, if golem is certain that the change would not take effect.
+
+// A fault is a finding together with the change that causes it.
+type fault struct {
+	change
+	finding Finding
+	// harm is the finding as one sentence of a refusal. It is "" if golem is in doubt.
+	harm string
+	cure snippet
+}
+
+func findingsOf(faults []fault) (all []Finding) {
+	for _, f := range faults {
+		all = append(all, f.finding)
+	}
+	return all
+}
+
+// refuse records the harm of a fault, if the fault is certain and its glyph is new or changed.
+func (f *Forecast) refuse(found fault) {
+	if !f.HasScroll || found.harm == "" || found.cause != byNewGlyph {
+		return
+	}
+	subject := found.path
+	if found.finding.Unit != "" {
+		subject = strings.TrimSuffix(found.finding.Unit, ".service")
+	}
+	exception := fmt.Sprintf("policy { ignore_checks = %s }", hclList([]string{"effect:" + subject}))
+	h := port.Harm{Key: found.key, What: found.harm, Cures: []string{found.cure.text, exception + " # in the scroll, to accept that"}}
+	switch {
+	case found.cure.text == "":
+		h.Cures, h.Where = []string{exception}, "in the scroll, only if that is meant"
+	case found.cure.into == "":
+		h.Cures[1], h.Where = exception+" # to accept that", "beside this block"
+	case found.cure.into != found.key:
+		h.Where = "in the block of " + string(found.cure.into)
+	}
+	f.harms = append(f.harms, h)
+}
+
+// refuseUnloaded records one harm for each leaf and unit, if the unit will certainly run on without the leaf's files.
+func (f *Forecast) refuseUnloaded(w *port.World, pending []Pending) {
+	byLeaf := map[string][]Pending{}
+	var leaves []string
+	for _, p := range pending {
+		if leaf := p.change.leaf; p.change.cause == byNewGlyph && f.staysUnloaded(w, p) {
+			leaves, byLeaf[leaf] = appendNew(leaves, leaf), append(byLeaf[leaf], p)
+		}
+	}
+	for _, leaf := range leaves {
+		for _, files := range groupByUnit(byLeaf[leaf]) {
+			f.refuse(unloadedFault(w, files))
+		}
+	}
+}
+
+// staysUnloaded reports whether golem is certain that nothing makes a service load a file which golem writes.
+func (f *Forecast) staysUnloaded(w *port.World, p Pending) bool {
+	hasTrigger := f.hasUnitTrigger(p) || f.hasCommandTrigger(p) || p.hasAppliedTrigger(w, f.lineage)
+	isByCommand := p.change.to == ""
+	mayGainPaths := f.mayGainFiles && host.Beneath(p.Path, "/etc/tmpfiles.d")
+	isOpen := hasTrigger || isByCommand || mayGainPaths
+	return p.isCertain() && !isOpen && !slices.ContainsFunc(f.commands, p.mayBeLoadedBy)
+}
+
+// mayBeLoadedBy reports whether a command runs after the file's change, and looks like a reload or names the service.
+func (p Pending) mayBeLoadedBy(c command) bool {
+	name, _ := splitUnit(p.Unit)
+	return c.at > p.At && p.Unit != "" && (reloadCommand().MatchString(c.line) || slices.Contains(strings.Fields(c.line), name))
+}
+
+// hasUnitTrigger reports whether a written trigger of a file's service covers the file, and would load it.
+func (l *timeline) hasUnitTrigger(p Pending) bool {
+	return slices.ContainsFunc(l.writtenTriggers, func(t WrittenTrigger) bool { return p.isLoadedBy(t.Trigger, t.Glyph, t.Resource) })
+}
+
+// hasCommandTrigger reports whether a file triggers a command, which may load the file in its own way.
+func (l *timeline) hasCommandTrigger(p Pending) bool {
+	return slices.ContainsFunc(l.writtenTriggers, func(t WrittenTrigger) bool { return t.Action == "run" && t.CoversFile(p.Key, p.Path) })
+}
+
+// unloadedFault returns the fault of one leaf's files that one unit or subsystem does not load.
+func unloadedFault(w *port.World, files []Pending) fault {
+	first, subject := files[0], andMore(host.Quoted(files[0].Path), len(files))
+	f := fault{change: first.change, finding: Finding{Unit: first.Unit}}
+	f.harm = fmt.Sprintf("%s reads %s only at a %s, and no trigger asks for one", first.Unit, subject, neededAction(files))
+	if i := slices.IndexFunc(files, func(p Pending) bool { return p.startOnly != "" }); i >= 0 {
+		f.harm = fmt.Sprintf("%s applies the setting %q only at a restart, and no trigger asks for one", first.Unit, files[i].startOnly)
+	}
+	if s := first.commandSubsystem(); s != nil {
+		f.harm = fmt.Sprintf("the change of %s takes effect only after %q, and no trigger runs that", subject, s.command)
+	}
+	if needsReboot(files) {
+		f.harm = fmt.Sprintf("%s reads %s only at the next boot", first.Unit, subject)
+		return f
+	}
+	g := declaringGlyph(w, first.units())
+	if isOfOtherLeaf(g, first.change.leaf) {
+		g = nil // several leaves may declare one service, and each leaf then has its own trigger
+	}
+	f.cure = triggerLines(w, files, g)
+	return f
+}
+
+func isOfOtherLeaf(g *scrolls.Glyph, leaf string) bool {
+	return g != nil && g.Kind == "service" && g.Leaf != leaf
+}

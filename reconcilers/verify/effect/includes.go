@@ -1,0 +1,148 @@
+package effect
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"golem/internal/pattern"
+	"golem/reconcilers/host"
+	"golem/reconcilers/host/rootfs"
+	"golem/reconcilers/port"
+)
+
+// golem is certain that a server reads a file only if it can follow the server's own way there: from the main settings,
+// through their include lines.
+
+var (
+	// includeLine captures the arguments of a line that includes more settings, in the syntax of most servers.
+	includeLine = pattern.Of(`(?i)^\s*[!$@%]?(?:include(?:_dir|dir|optional|config|_try|_if_exists|-toplevel)?|import|conf-?(?:dir|file)|files)` +
+		`(?:\(\s*file\s*=|[\s=:]+)([^;#]*)`)
+	// unusedName matches the names that editors, packages and people give to copies that no server is meant to read.
+	unusedName = pattern.Of(`(^|/)(\.|README)[^/]*$|(~|\.(md|bak|old|orig|off|disabled|example|sample|swp|(dpkg|ucf)-\w+|rpm(new|save)))$`)
+	// clientSettings matches the files that a server includes, but whose groups are for its clients.
+	clientSettings = pattern.Of(`^/etc/(mysql|my\.cnf\.d)/(.*/)?([^/]*(client|dump|_safe)[^/]*|mysql\.cnf)$`)
+	// zoneDirs are the directories from which BIND reads a zone's file with a relative name.
+	zoneDirs = []string{"/var/cache/bind", "/var/lib/bind", "/var/named"}
+)
+
+// maxSettingsFiles limits the files that golem follows for one server.
+const maxSettingsFiles = 20000
+
+// A settingsTree has the files that one service loads at its start or reload.
+type settingsTree struct {
+	root   rootfs.Root
+	server knownServer
+	// bases are the directories in which a relative name begins, besides that of the including file.
+	bases []string
+
+	files map[string]bool // with the targets of links
+	globs []string        // match also the files that do not exist yet
+	texts []string
+}
+
+// settingsOf returns the files that a service loads: those of its command line and of its row, and all that they include.
+func (x *readerIndex) settingsOf(s *service) *settingsTree {
+	if tree := x.trees[s.ID]; tree != nil {
+		return tree
+	}
+	tree := &settingsTree{root: rootfs.Root(x.host.Root), server: knownServerOf(s.ID), files: map[string]bool{}}
+	mains := tree.server.settingsOf(s.ID)
+	if len(mains) > 0 {
+		tree.bases = []string{path.Dir(mains[0]), topOf(mains[0])}
+	}
+	if tree.server.name == "named" {
+		tree.bases = zoneDirs
+	}
+	tree.globs = slices.Clone(mains)
+	for _, glob := range slices.Concat(mains, s.arguments) {
+		for _, file := range tree.root.Glob(glob) {
+			if s.mayRead(file) {
+				tree.follow(file)
+			}
+		}
+	}
+	x.trees[s.ID] = tree
+	return tree
+}
+
+// follow adds a file, and the files that its lines include or load.
+func (t *settingsTree) follow(file string) {
+	if t.files[file] || len(t.files) > maxSettingsFiles {
+		return
+	}
+	text := t.root.Head(file, maxFileBytes)
+	t.files[file], t.files[t.root.Real(file)] = true, true
+	if text == "" {
+		return
+	}
+	t.texts = append(t.texts, text)
+	for line := range strings.Lines(text) {
+		line, _, _ = strings.Cut(line, "#")
+		if t.server.loads != nil && t.server.loads().MatchString(line) {
+			t.globs = append(t.globs, t.pathsIn(line, file)...)
+		}
+		if include := includeLine().FindStringSubmatch(line); include != nil {
+			for _, glob := range t.pathsIn(include[1], file) {
+				t.include(glob)
+			}
+		}
+	}
+}
+
+// include follows the files of a glob, or of a directory.
+func (t *settingsTree) include(glob string) {
+	if !port.IsPattern(glob) && t.root.List(glob) != nil {
+		glob += "/*.c[on]*f" // .conf and .cnf
+	}
+	existing := t.root.Glob(glob)
+	if port.IsPattern(glob) || len(existing) == 0 {
+		t.globs = appendNew(t.globs, glob)
+	}
+	for _, file := range existing {
+		t.follow(file)
+	}
+}
+
+// pathsIn returns the paths that the words of a line in a file may stand for.
+func (t *settingsTree) pathsIn(line, file string) (paths []string) {
+	for word := range strings.FieldsFuncSeq(line, func(r rune) bool { return strings.ContainsRune(" \t\r\n\"';,(){}", r) }) {
+		switch {
+		case path.IsAbs(word):
+			paths = append(paths, path.Clean(word))
+		case strings.ContainsAny(word, "./_") && !strings.Contains(word, "$"):
+			for _, dir := range appendNew([]string{path.Dir(file)}, t.bases...) {
+				paths = append(paths, path.Join(dir, word))
+			}
+		}
+	}
+	return paths
+}
+
+// has reports whether the service loads a file, or would once the file exists.
+func (t *settingsTree) has(file string) bool {
+	if clientSettings().MatchString(file) || unusedName().MatchString(file) {
+		return false
+	}
+	return t.files[file] || slices.ContainsFunc(t.globs, matcherOf(file))
+}
+
+// rulesOut reports whether golem has read a known server's settings, and none of them has a file's name.
+func (t *settingsTree) rulesOut(file string) bool {
+	isKnown := t.server.settings != "" && len(t.texts) > 0
+	return isKnown && (clientSettings().MatchString(file) || !slices.ContainsFunc(t.texts, func(text string) bool { return namesOutsideComments(text, file) }))
+}
+
+func namesOutsideComments(text, file string) bool {
+	for line := range strings.Lines(text) {
+		if line, _, _ = strings.Cut(line, "#"); strings.Contains(line, "/"+path.Base(file)) {
+			return true
+		}
+	}
+	return false
+}
+
+// isZoneFile reports whether a file outside /etc lies where BIND keeps zones.
+func isZoneFile(file string) bool {
+	return slices.ContainsFunc(zoneDirs, func(dir string) bool { return host.Beneath(file, dir) })
+}
