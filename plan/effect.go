@@ -23,7 +23,9 @@ func (pl *planner) addOverdueTriggers() {
 	})
 	pl.plan.forecast = forecast
 	for _, t := range pl.plan.Triggers {
-		forecast.AddWritten(effect.WrittenTrigger{Watch: triggers.Of(t.Trigger, t.Glyph), Resource: t.Resource})
+		if !t.Removed || pl.Back != nil { // a trigger that leaves fires only at the end of the run, and undoes no leaf
+			forecast.AddWritten(effect.WrittenTrigger{Watch: triggers.Of(t.Trigger, t.Glyph), Resource: t.Resource})
+		}
 		if !t.Left && !t.Removed && forecast.IsOverdue(pl.Context, pl.World, t.Trigger, t.Glyph, t.Resource) {
 			pl.carryOverPending(state.Due{Lineage: pl.Lineage}, t.Leaf, t.Name())
 		}

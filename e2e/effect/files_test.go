@@ -114,7 +114,7 @@ func testEnvironmentFile(_ *testing.T, m *machine.Machine) {
 	const env = "/etc/settings.env"
 	toy(m, "env", "EnvironmentFile=-"+env)
 	declare(m, noWatch, file(env, "A=1\n"), triggered("env", "reload", env))
-	refused(m, `restart_on = ["`+env+`"]`, "in the block of service:env.service")
+	refused(m, `restart_on = ["`+env+`"]`, `in the block service "env.service"`)
 	declare(m, noWatch, file(env, "A=2\n"), triggered("env", "restart", env))
 	plan(m).warns()
 	apply(m, 0).warns()
@@ -260,7 +260,7 @@ func testTryAndOn(t *testing.T, m *machine.Machine) {
 	m.Sh("mkdir -p /root/.ssh; cd /root/.ssh; ssh-keygen -qt ed25519 -N '' -f id_ed25519; cp id_ed25519.pub authorized_keys; " +
 		"echo StrictHostKeyChecking accept-new >config")
 	declare(m, noWatch, file(conf, "# 3"))
-	a := m.Golem(1, append(machine.ApplySite, "--on", "127.0.0.1")...)
+	a := m.Golem(3, append(machine.ApplySite, "--on", "127.0.0.1")...)
 	harness.SaysAll(t, a.Stdout+a.Stderr, "only at a reload", `reload_on = ["`+conf)
 	declare(m, noWatch, file(conf, "# 3"), idleHandler(conf))
 	a = m.Golem(3, append(machine.ApplySite, "--on", "127.0.0.1")...)

@@ -44,7 +44,7 @@ pg_createcluster --locale=%[1]s.%[2]s %[3]s main -- --no-sync; systemctl start %
 	speak("fr_FR", "UTF-8")
 	visit := fmt.Sprintf(`runuser -u postgres -- psql -c "LOAD '%s'" || true`, conf)
 	m.Declare(machine.NoWatch + file(conf, "work_mem = 8MB\nmax_connections = 77\n") + trigger + fmt.Sprintf(`check "command" { run = ["sh", "-c", %q] }`, visit))
-	apply(m, 0).warns("needs a restart")
+	apply(m, 3).warns("needs a restart")
 	if got := m.SQL("postgresql", "postgres", "SHOW work_mem"); got != "8MB" {
 		t.Errorf("work_mem is %s", got)
 	}

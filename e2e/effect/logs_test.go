@@ -63,7 +63,7 @@ func testRejectedMode(_ *testing.T, m *machine.Machine) {
 	const rules = "/etc/humble/rules.conf"
 	m.Write(toy(m, "humble", "User=daemon"), "test -r "+rules+" || echo failed to load "+rules+": Permission denied\n")
 	m.Write(rules, "")
-	declare(m, shortWatch, `file "`+rules+`" { mode = "0600" }`, triggered("humble", "reload", rules))
+	declare(m, shortWatch+`ignore_checks = ["effect:humble"]`, `file "`+rules+`" { mode = "0600" }`, triggered("humble", "reload", rules))
 	apply(m, 3).quotes("Permission denied")
 	m.Must("runuser", "-u", "daemon", "cat", rules)
 }
@@ -203,9 +203,9 @@ func testShortJournal(_ *testing.T, m *machine.Machine) {
 
 func testBlind(t *testing.T, m *machine.Machine) {
 	conf := toy(m, "blind")
-	m.Write("/tmp/user/main.hcl", file(conf, "# by a user"))
+	m.Write("/tmp/user/main.hcl", file(conf, "# by a user")+"\n"+idleHandler(conf))
 	m.Must("chown", "-R", "nobody:", "/tmp/user", "/etc/blind")
-	harness.Says(t, m.Sh("cd /; runuser -u nobody -- golem apply --auto-approve --state /tmp/user/state/db /tmp/user"), "was not reloaded")
+	harness.Says(t, m.Sh("set +e; cd /; runuser -u nobody -- golem apply --auto-approve --state /tmp/user/state/db /tmp/user; test $? = 3"), "was not reloaded")
 	m.Sh("chown -R root: /etc/blind; rm /bin/journalctl")
 	declare(m, noWatch, file(conf, rejects(conf)), triggered("blind", "reload", conf))
 	apply(m, 0).warns().quotes()

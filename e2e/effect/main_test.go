@@ -49,8 +49,7 @@ func status(m *machine.Machine) document { return ask(m, 0, "status", "status") 
 // failingStatus wants golem status to exit 3.
 func failingStatus(m *machine.Machine) document { return ask(m, 3, "status", "status") }
 
-// refused wants the apply to be refused with some texts, and to change no file. It returns the first block to write, which is not
-// the policy.
+// refused wants the apply to be refused with some texts, and to change no file. It returns the first lines to write, if any.
 func refused(m *machine.Machine, texts ...string) (cure string) {
 	m.T.Helper()
 	m.Sh("touch /run/before-refusal")
@@ -59,8 +58,10 @@ func refused(m *machine.Machine, texts ...string) (cure string) {
 	if changed := m.Must("find", "/etc", "-cnewer", "/run/before-refusal"); changed != "" {
 		m.T.Errorf("the refused run has changed:\n%s", changed)
 	}
-	cure, _, _ = strings.Cut(strings.Join(harness.Cures(m.T, output), "\n"), "  policy {")
-	return cure
+	if !strings.Contains(output, "\nWrite ") {
+		return ""
+	}
+	return strings.Join(harness.Cures(m.T, output), "\n") + "\n"
 }
 
 // released is a golem that applies a change without its trigger.

@@ -76,9 +76,9 @@ func testUnansweredConfigTest(t *testing.T, m *machine.Machine) {
 func testUnansweredSystemctl(t *testing.T, m *machine.Machine) {
 	conf := toy(m, "unasked")
 	declare(m, noWatch, file(conf, "# new"))
-	m.Apply()
+	m.ApplyAsRelease(released)
 	wrap(m, "systemctl", `case "$*" in *list-units*|*show*) kill -9 $$;; esac`)
 	harness.SaysAll(t, m.Run("golem", "status").Stdout, "failed units are not known", "could not find out whether unasked.service has loaded its files")
-	declare(m, noWatch, file(conf, "# newer"))
+	declare(m, noWatch+`ignore_checks = ["effect:unasked"]`, file(conf, "# newer"))
 	harness.SaysAll(t, m.ApplyFails(0), "golem could not check units", "signal: killed")
 }

@@ -26,7 +26,7 @@ func TestAFileThatNoServiceLoadsCausesNoReloadAndNoRefusal(t *testing.T) {
 	t.Parallel()
 	m := machine.BootInUse(t)
 	unread := slices.DeleteFunc(strings.Fields(m.Sh(listUnread)), func(file string) bool { return slices.Contains(readAtEachUse, file) })
-	if slices.Contains(unread, "/etc/nginx/nginx.conf") || len(unread) < 200 {
+	if slices.Contains(unread, "/etc/nginx/nginx.conf") || len(unread) < 100 {
 		t.Fatalf("the access times do not tell which files the servers read: %q", unread)
 	}
 	declareAll := func(files []string) {

@@ -53,7 +53,8 @@ var words = scrolls.Kind{
 		port.EnsureAttr("stops and disables the unit. It is no mistake if there is no such unit."),
 		{
 			Name: "reload_on", Type: cty.List(cty.String), Sum: scrolls.AddsUp, Keys: true,
-			Doc: "Paths like `/etc/nginx`, or keys. When a glyph changes one of them, or anything beneath such a path, golem reloads the unit, if it runs.",
+			Doc: "Paths like `/etc/nginx`, or keys. When a glyph changes one of them, or anything beneath such a path, golem reloads the unit, if it runs. " +
+				"[Common servers](../effect.md) need no entry for their own settings.",
 		},
 		{
 			Name: "restart_on", Type: cty.List(cty.String), Sum: scrolls.AddsUp, Keys: true,
