@@ -60,7 +60,8 @@ func (t *turn) declareAbsent() error {
 	default:
 		t.want, t.reason = dpkg.RemovedState(t.now.Version), t.reason+"; its configuration and data stay"
 	}
-	return t.nameOrphans()
+	t.removesFound = true
+	return nil
 }
 
 // installedByGolem reports whether golem installed the package, for a glyph or as a dependency. It returns false if

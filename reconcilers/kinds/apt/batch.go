@@ -18,7 +18,7 @@ type batch struct {
 	turns []*turn // the package-specific data of each planned change in b.out, in the same order
 	tx    *txn.Transaction
 	// dependents are automatic packages that golem installed, and that depend on a package that the batch removes. They
-	// are removed too.
+	// are removed too, as are the holders of an absent package's programs.
 	dependents []string
 	// avoided are packages that apt would pull in, but must not install because they are declared absent.
 	avoided []string
@@ -87,6 +87,9 @@ func (Reconciler) PlanBatch(ctx context.Context, w *port.World, turns []*port.Tu
 		t := out.Work.(*turn)
 		t.view = v // an earlier transaction may have changed dpkg's database
 		b.turns = append(b.turns, t)
+	}
+	if err := b.planOrphans(); err != nil {
+		return err
 	}
 	err = b.workOut()
 	if err != nil && len(b.returning) > 0 {

@@ -18,6 +18,7 @@ import (
 // declare computes the package's desired state from the glyphs that declare it.
 func (t *turn) declare() error {
 	if t.NoObserve && t.unchanged() {
+		t.holdsVersion = t.record.HoldsVersion
 		return nil
 	}
 	if err := t.checkLineages(); err != nil {
@@ -26,7 +27,7 @@ func (t *turn) declare() error {
 	if slices.ContainsFunc(t.Set, isAbsent) {
 		return t.declareAbsent()
 	}
-	wish, hold := "", t.foundHold()
+	wish, hold, isHoldWritten := "", t.foundHold(), slices.ContainsFunc(t.Set, setsHold)
 	for _, g := range t.Set {
 		args := argumentsOf(g.Attrs)
 		t.allowRemoval = t.allowRemoval || args.allowRemoval
@@ -50,8 +51,11 @@ func (t *turn) declare() error {
 			wish = cmp.Or(wish, args.version)
 		}
 		if args.hold != nil && !slices.ContainsFunc(t.Set, setsHold) {
-			hold = *args.hold
+			hold, isHoldWritten = *args.hold, true
 		}
+	}
+	if !hold && !isHoldWritten && t.mustHoldVersion(wish) {
+		hold, t.holdsVersion = true, true
 	}
 	version, err := t.chooseVersion(wish)
 	if err != nil {
@@ -92,7 +96,7 @@ func (t *turn) checkLineages() error {
 // changed the hold or removed the package, the earlier setting returns. Otherwise the current setting stays.
 func (t *turn) foundHold() bool {
 	set := slices.ContainsFunc(t.record.layers, func(l state.Layer) bool { return setsHold(l.Glyph) && t.Owns(l) })
-	changedByGolem := set || t.removedByGolem()
+	changedByGolem := set || t.record.HoldsVersion || t.removedByGolem()
 	if changedByGolem && t.record.found != nil && t.now.Hold == t.record.Left.Hold {
 		return t.record.found.Hold
 	}
@@ -264,6 +268,9 @@ func (t *turn) describe() {
 	if now.Hold != want.Hold {
 		t.effect = cmp.Or(t.effect, "hold")
 		what = append(what, map[bool]string{true: "put on hold", false: "its hold is lifted"}[want.Hold])
+	}
+	if t.holdsVersion && !now.Hold {
+		what[len(what)-1] += ", so that " + updater + " keeps this version"
 	}
 	t.effect = cmp.Or(t.effect, port.EffectRecord)
 	t.reason = strings.Join(what, ", ")

@@ -23,7 +23,8 @@
 //
 // migration.go, migration_undo.go and migration_guard.go handle the versions that migrate their package's data.
 //
-// found_purge.go purges a package that golem did not install.
+// found_purge.go purges a package that golem did not install. orphaned.go removes the dependencies that have the programs of an
+// absent package. auto_hold.go holds a declared version beside automatic updates.
 //
 // journaled.go decodes a package's journal entries. removal.go collects the inputs of package purge, and leftovers.go
 // cleans up after packages that dpkg no longer lists. succession.go handles packages that an upgrade replaced, and

@@ -35,6 +35,8 @@ type byProduct struct {
 	Found dpkg.State `json:"found"`
 	// For lists the packages that prevent restoring this one. It is empty for a package that golem installed.
 	For []blocker `json:"for,omitempty"`
+	// ProgramsOf is the absent package with which golem removed this one, because this one has its programs.
+	ProgramsOf string `json:"programs_of,omitempty"`
 	// Purge is the purge mode of the glyphs for which the package was installed.
 	Purge purge.Mode `json:"purge,omitempty"`
 	// Pinned is set if the version was chosen by a glyph that has since been removed.

@@ -59,7 +59,8 @@ var Kind = port.Kind{
 			},
 			{
 				Name: "hold", Type: cty.Bool, Default: "unchanged",
-				Doc: "Whether upgrades skip the package. `false` removes an existing hold, which a change of version needs.",
+				Doc: "Whether upgrades skip the package. `false` removes an existing hold, which a change of version needs. If a scroll declares " +
+					"`unattended-upgrades`, as the module `auto-updates` does, an exact `version` is held unless you write `false`.",
 			},
 			{
 				Name: "purge", Type: cty.String, Sum: scrolls.UnanimousForGood, Default: "`\"auto\"`",

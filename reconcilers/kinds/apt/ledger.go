@@ -46,7 +46,7 @@ func (b *batch) updateLedger(out *port.Turn) error {
 			if err != nil {
 				return err
 			}
-			removed := &byProduct{Found: e.From, For: causes}
+			removed := &byProduct{Found: e.From, For: causes, ProgramsOf: b.ownerOfPrograms(e.Resource)}
 			if t := turnOn(b.turns, e.Resource); t != nil {
 				removed.Found = t.want // this run also meant to change the package, so restore that target once the conflict ends
 			}

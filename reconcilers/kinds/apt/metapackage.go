@@ -14,8 +14,8 @@ import (
 	"golem/reconcilers/system/dpkg"
 )
 
-// A package like telnet or nginx-light has no program itself, but depends on the package that has. golem removes no
-// dependency from before golem, so this file warns that the program stays.
+// A package like telnet or nginx-light has no program itself, but depends on the package that has: its holder. This file finds the
+// holders of an absent package, and warns of those that stay. orphaned.go decides which of them go.
 
 // programHolders returns the dependencies that have the programs of the removed package: one with a program of the
 // package's name, or any with a program if the package has only documentation.

@@ -19,14 +19,14 @@ func (b *batch) keepNeeded() error {
 		gone, cause := map[string]bool{}, map[string]string{}
 		for _, t := range b.turns {
 			if t.removes() && t.now.Installed() {
-				for _, resource := range append(t.followers, t.Resource) {
+				for _, resource := range slices.Concat(t.followers, t.holders, []string{t.Resource}) {
 					gone[resource], cause[resource] = true, t.Resource
 				}
 			}
 		}
 		b.dependents, b.returning, b.arriving = nil, nil, nil
 		if len(gone) == 0 {
-			return nil
+			return b.findReturningHolders()
 		}
 		if err := b.findReturning(gone); err != nil {
 			return err

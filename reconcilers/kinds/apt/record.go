@@ -15,6 +15,8 @@ import (
 type trace struct {
 	// Left is the state in which golem last left the package.
 	Left dpkg.State `json:"left"`
+	// HoldsVersion is set if golem holds the package without the argument hold; see mustHoldVersion.
+	HoldsVersion bool `json:"holds_version,omitempty"`
 	// Followed overrides the version to restore, after a preexisting package was upgraded or removed outside golem.
 	Followed string `json:"followed,omitempty"`
 	// Debs are package files of versions that golem replaced, by version.

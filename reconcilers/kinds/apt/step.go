@@ -96,7 +96,7 @@ func (t *turn) build(out *port.Turn) {
 
 func (t *turn) change() port.Change {
 	return port.Change{
-		Effect: t.effect, Reason: t.reason, VerboseReason: t.verboseReason, KeptData: t.keptData, Irreversible: t.irreversible,
+		Effect: t.effect, Reason: t.reason + t.orphansNote, VerboseReason: t.verboseReason, KeptData: t.keptData, Irreversible: t.irreversible,
 		Before: stateView(t.Resource, t.now),
 	}
 }
@@ -123,6 +123,9 @@ func (t *turn) addDeclared(out *port.Turn, g *scrolls.Glyph) {
 	old := t.replaced(g)
 	if !out.Judge(&Kind, old, g, t.acts(), &c, t.drift()+"; "+t.reason) {
 		return
+	}
+	if c.Drift && t.followsUpdates() {
+		c.Op, c.Drift, c.Reason = state.Replace, false, t.reason
 	}
 	if c.Drift {
 		c.Cause = t.drift()
@@ -249,7 +252,7 @@ func (t *turn) after(out *port.Turn) *state.Record {
 		layers[i].Changed = layers[i].Changed || t.record.changed()
 	}
 	left := t.record.trace
-	left.Left = t.want
+	left.Left, left.HoldsVersion = t.want, t.holdsVersion
 	if t.from != nil && t.installs() {
 		left.Debs = map[string]txn.Deb{t.want.Version: t.from.Deb}
 		if found := t.record.found; found != nil && found.Installed() {

@@ -74,6 +74,7 @@ func (s *sweeper) classify(resource string, entry journaled) {
 	idle := entry.Found.Installed() || isIdle(s.w, resource, now)
 	switch other := s.w.LeftTo[host.RecordKey(port.PackageSort, resource)]; {
 	case isDeclared(s.w, resource):
+	case entry.ProgramsOf != "" && !now.Installed() && !s.state(entry.ProgramsOf).Installed():
 	case other != "" && idle:
 		s.leave(resource, fmt.Sprintf("stays for now: a run of %s could not remove it, and the next one of %[1]s tries again", other))
 	case entry.Found.Installed():
@@ -105,7 +106,7 @@ func (s *sweeper) release(resource string, entry journaled) *turn {
 func (s *sweeper) turn(resource string, to dpkg.State) *turn {
 	entry := journaledOf(s.w, resource)
 	t := s.restoring(resource, entry.byProduct, s.state(resource))
-	t.want, t.LastWave, t.cleanup = to, true, true
+	t.want, t.LastWave, t.cleanup, t.programsOf = to, true, true, entry.ProgramsOf
 	if len(entry.For) > 0 && entry.For[0].isAbsent() {
 		t.needed = entry.For[0].resource
 	}
@@ -160,7 +161,9 @@ func (s *sweeper) returning() ([]*turn, error) {
 			s.add(s.turn(resource, now)) // already restored, or somebody installed another version
 			s.tried[resource] = true
 		}
-		if s.tried[resource] || len(entry.For) == 0 { // without a recorded conflict, the entry is waiting for a glyph that is not applied yet
+		isMissingHolder := entry.ProgramsOf != "" && !now.Installed()
+		awaitsGlyph := len(entry.For) == 0 && !isMissingHolder // without a recorded conflict, the entry is waiting for a glyph that is not applied yet
+		if s.tried[resource] || awaitsGlyph {
 			continue
 		}
 		t := s.turn(resource, entry.Found)
@@ -360,6 +363,8 @@ func (Reconciler) TellByProduct(told *port.Turn) *port.ByProduct {
 	}
 	if t.want.Installed() && t.reason != "" {
 		b.Why = t.reason
+	} else if t.programsOf != "" {
+		b.Why = "version " + t.want.Version + " comes back: it has the programs of " + t.programsOf
 	} else if t.needed != "" {
 		b.Why = "version " + t.want.Version + " comes back: " + t.needed + ", which it needs, is back"
 	}

@@ -40,6 +40,13 @@ type turn struct {
 	// verboseReason is extra detail for a verbose plan. keptData lists the data directories that a removal leaves in place.
 	verboseReason string
 	keptData      []port.Remain
+	// removesFound is set if an absent glyph removes a package from before golem. holders are the dependencies that have its
+	// programs and go with it. orphansNote names the other unneeded dependencies, for the plan.
+	removesFound bool
+	holders      []string
+	orphansNote  string
+	// holdsVersion is set if golem holds the package so that automatic updates keep its declared version.
+	holdsVersion bool
 	// stayingPrograms names the dependencies that keep the programs of an absent package on the host, or is nil.
 	stayingPrograms *port.Remain
 	// becomes is set if other packages prevent undoing this package's change for now. It is the journal entry from which
@@ -64,6 +71,8 @@ type turn struct {
 	cleanup bool
 	// needed names the dependency that was declared absent, and so delayed the restore of this package.
 	needed string
+	// programsOf names the package that was declared absent, and whose programs this restored package has.
+	programsOf string
 	// leftovers is set if the package is already purged, and only the files and accounts that it left are to be removed.
 	leftovers bool
 	// purgesFound and restoresFound become the fields of those names in the package's txn.Effect.
