@@ -70,12 +70,16 @@ func testTheLastScrollOfUsersUnitsAloneCounts(t *testing.T, m *machine.Machine) 
 	}
 }
 
-// The leaf fails after each of its glyphs. The last one ends una's linger.
+// The leaf fails after each of its glyphs. The last one ends una's linger, and takes the place of her running unit.
 func testALeafOfUsersUnitsThatFailsIsWhatItWas(t *testing.T, m *machine.Machine) {
 	found := withoutLingerTimes(m.Print())
-	glyphs := append(unitsOfUsers(1), `user "una" { linger = false }`)
-	for _, left := range steady.First(t, len(glyphs), 1) {
-		scroll := oneLeaf(glyphs[:len(glyphs)-left]...) + "command \"fails\" {\n run = [\"false\"]\n undo = [\"true\"]\n}\n"
+	units := unitsOfUsers(1)
+	leaves := []string{oneLeaf(units[:len(units)-1]...) + "user \"una\" { linger = false }\n"}
+	for n := len(units); n > 0; n-- {
+		leaves = append(leaves, oneLeaf(units[:n]...))
+	}
+	for _, i := range steady.First(t, len(leaves), 1) {
+		scroll := leaves[i] + "command \"fails\" {\n run = [\"false\"]\n undo = [\"true\"]\n}\n"
 		m.Declare(scroll)
 		harness.Says(t, m.ApplyFails(3), "its changes were undone")
 		if diff := harness.Difference(found, withoutLingerTimes(m.Print())); diff != "" {

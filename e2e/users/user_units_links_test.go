@@ -24,7 +24,7 @@ func TestLinksAndLingerOfUsers(t *testing.T) {
 		machine.Rule{Name: "ThePlanSeesWhatCannotBeLinked", Test: testThePlanSeesWhatCannotBeLinked},
 		machine.Rule{Name: "LinksNeedNoRunningSystemd", Test: testLinksNeedNoRunningSystemd},
 		machine.Rule{Name: "ThePlanSeesThatADeclaredUnitLosesItsFile", Test: testThePlanSeesThatADeclaredUnitLosesItsFile},
-		machine.Rule{Name: "ThePlanWarnsThatADeclaredUnitLosesItsLinger", Test: testThePlanWarnsThatADeclaredUnitLosesItsLinger},
+		machine.Rule{Name: "ADeclaredUnitMustNotLoseItsLinger", Test: testADeclaredUnitMustNotLoseItsLinger},
 		machine.Rule{Name: "ATimersStampDoesNotKeepItsUser", Test: testATimersStampDoesNotKeepItsUser},
 	)
 }
@@ -154,12 +154,15 @@ func testThePlanSeesThatADeclaredUnitLosesItsFile(t *testing.T, m *machine.Machi
 	harness.Says(t, m.Plan(), "1 to create, 1 to remove")
 }
 
-func testThePlanWarnsThatADeclaredUnitLosesItsLinger(t *testing.T, m *machine.Machine) {
-	const ends, warning = "user \"jon\" { linger = false }\n", "golem cannot keep service:w.service:jon running"
+func testADeclaredUnitMustNotLoseItsLinger(t *testing.T, m *machine.Machine) {
+	const ends, harm = "user \"jon\" { linger = false }\n", "golem cannot keep service:w.service:jon running"
 	lingering(m, "jon", map[string]string{"w.service": installable})
 	ofUser(m, "jon", "start w")
 	m.Declare(ends + serviceOf("jon", "w", `state = "running"`))
-	harness.Says(t, m.Plan(), warning)
+	said := m.ApplyFails(1)
+	harness.Says(t, said, harm)
+	m.Declare("user \"jon\" {\n" + harness.Cures(t, said)[0] + "\n}\n" + serviceOf("jon", "w", `state = "running"`))
+	m.Plan()
 	m.Declare(ends + serviceOf("jon", "w", "enabled = true"))
 	if said := m.Plan(); strings.Contains(said, "cannot keep") {
 		t.Errorf("it warns of a unit that is only enabled:\n%s", said)

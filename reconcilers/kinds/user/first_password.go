@@ -55,15 +55,18 @@ func (t *turn) undeclaredPassword() string {
 	return none
 }
 
-// warnOfForcedChange warns if a new user must change the password, but cannot, or not for good.
-func (t *turn) warnOfForcedChange() []port.Warning {
-	args := t.args()
-	if t.v.Now.There || !args.mustChangePassword || args.hasInitialPassword {
-		return nil
+// judgeForcedChange refuses a new user whose changed password the next apply would reset, and warns of one who has no password to change.
+func (t *turn) judgeForcedChange(g *userTarget) {
+	switch args := t.args(); {
+	case t.v.Now.There || !args.mustChangePassword || args.hasInitialPassword:
+	case args.hasPassword:
+		g.Harms = append(g.Harms, port.Harm{
+			Argument: "must_change_password", What: "the next apply would reset the password that the user must choose, unless you rename password to initial_password",
+			Cures: []string{"must_change_password = false"},
+		})
+	default:
+		g.Warnings = append(g.Warnings, port.Warning{
+			Argument: "must_change_password", Message: "The user has no password to change, and so may be unable to log in, even with a key. Add initial_password.",
+		})
 	}
-	message := "The user has no password to change, and so may be unable to log in, even with a key. Add initial_password."
-	if args.hasPassword {
-		message = "The next apply resets the password that the user chooses. Write initial_password in place of password."
-	}
-	return []port.Warning{{Argument: "must_change_password", Message: message}}
 }

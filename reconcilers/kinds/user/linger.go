@@ -203,7 +203,7 @@ func (lingers) Prepare(ctx context.Context, w *port.World, t *port.Turn, c singl
 		effect.Do, effect.Reason = "stop", "with all units of "+c.Resource+", who is not logged in"
 		if !w.Applying {
 			w.SetPlanned(fmt.Sprint("/run/user/", uid), host.Nothing())
-			t.Warnings = append(t.Warnings, warnOfDeclaredUnits(w, c)...)
+			judgeDeclaredUnits(w, t, c)
 		}
 	}
 	t.Units = append([]port.UnitEffect{effect}, userUnitEffects(w, c)...)

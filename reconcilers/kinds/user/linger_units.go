@@ -102,8 +102,8 @@ func userUnitEffects(w *port.World, c single.Change[linger]) []port.UnitEffect {
 	return effects
 }
 
-// warnOfDeclaredUnits warns if disabling linger stops units that a scroll declares as running.
-func warnOfDeclaredUnits(w *port.World, c single.Change[linger]) []port.Warning {
+// judgeDeclaredUnits refuses a linger = false that stops units which a scroll declares as running. An undo that stops them gets a warning.
+func judgeDeclaredUnits(w *port.World, t *port.Turn, c single.Change[linger]) {
 	glyphs := slices.Clone(w.Glyphs)
 	for _, id := range c.From.units() {
 		glyphs = append(glyphs, w.Declares(port.UserUnitSort, c.Resource+"/"+id)) // includes glyphs of other scrolls
@@ -116,11 +116,13 @@ func warnOfDeclaredUnits(w *port.World, c single.Change[linger]) []port.Warning 
 		}
 	}
 	if len(keys) == 0 {
-		return nil
+		return
 	}
-	return []port.Warning{{Argument: "linger", Message: fmt.Sprintf(
-		`Without linger, golem cannot keep %s running, and fails while %s is logged out. Write linger = true, or remove state = "running".`,
-		phrases.AndList(keys), c.Resource)}}
+	harm := fmt.Sprintf("golem cannot keep %s running without linger, and fails while %s is logged out", phrases.AndList(keys), c.Resource)
+	if len(t.Set) > 0 {
+		t.Harms = append(t.Harms, port.Harm{Argument: "linger", What: harm, Cures: []string{"linger = true"}})
+	}
+	t.Warnings = append(t.Warnings, port.Warning{Argument: "linger", Message: harm + `. Write linger = true, or remove state = "running".`})
 }
 
 // Halt runs at the start of an undo, and disables systemd's linger for the user if the undone change had enabled it.

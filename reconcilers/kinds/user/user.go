@@ -58,7 +58,7 @@ var UserKind = port.Kind{
 				Doc: "Additional groups. The user also stays in all other groups.",
 			},
 			{Name: "exclusive", Type: cty.Bool, Default: "`false`", Doc: "Makes `groups` the complete list. The plan names each group that the user leaves."},
-			{Name: "locked", Type: cty.Bool, Doc: "Whether the password is disabled. SSH keys still work; `expires` closes the whole account."},
+			{Name: "locked", Type: cty.Bool, Doc: "Whether the password is disabled. SSH keys still work; `expires` closes the whole account. If you add it for a user who has only keys, golem asks for `expires`."},
 			{Name: "expires", Type: cty.String, Doc: "The day from which the account is closed, like `2031-12-31`, or `never`."},
 			{Name: "password", Type: cty.String, Secret: true, Doc: "The password, only as a hash (crypt(5)) like `mkpasswd` prints it. Never shown."},
 			{

@@ -91,7 +91,9 @@ func (t *turn) declared() (userTarget, error) {
 	}
 	t.rememberLeaverKeys()
 	t.to.said = t.said
-	g := userTarget{To: t.to, Effect: port.EffectWrite, Reason: strings.Join(t.said, ", "), Warnings: t.warnOfForcedChange()}
+	g := userTarget{To: t.to, Effect: port.EffectWrite, Reason: strings.Join(t.said, ", ")}
+	t.judgeForcedChange(&g)
+	t.judgeLock(&g)
 	if len(t.said) == 0 {
 		g.Reason = "already correct"
 	}

@@ -122,6 +122,9 @@ func drawUserAttrs(t *rapid.T, name string, uid int, groups []any) scrolls.Attrs
 	if name == "cat" { // whose home golem makes
 		maybe("authorized_keys", []any{applytest.LawKeyText + "one"}, []any{applytest.LawKeyText + "one", applytest.LawKeyText + "two"})
 	}
+	if a["locked"] != nil && a["authorized_keys"] != nil && a["expires"] == nil { // a later lock beside keys needs expires
+		a["expires"] = "never"
+	}
 	return a
 }
 
