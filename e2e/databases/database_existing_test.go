@@ -18,7 +18,7 @@ var (
 		{"AClosedDatabaseStopsItsLeafAtPlan", testAClosedDatabaseStopsItsLeafAtPlan},
 		{"APoolerIsNoCluster", testAPoolerIsNoCluster},
 		{"AServerIsFoundWhereverItListens", testAServerIsFoundWhereverItListens},
-		{"ThePlanWarnsOfADatabaseThatLosesItsLocale", testThePlanWarnsOfADatabaseThatLosesItsLocale},
+		{"OnlyAnUndoTakesADatabasesLocale", testOnlyAnUndoTakesADatabasesLocale},
 	}
 	mariaPastRules = []dbRule{
 		{"AnotherUserInTheOptionFileDoesNoHarm", testAnotherUserInTheOptionFileDoesNoHarm},
@@ -93,11 +93,19 @@ func testAServerIsFoundWhereverItListens(t *testing.T, h dbHost) {
 	harness.Says(t, h.Destroy().Stdout, "3 removed")
 }
 
-func testThePlanWarnsOfADatabaseThatLosesItsLocale(t *testing.T, h dbHost) {
+func testOnlyAnUndoTakesADatabasesLocale(t *testing.T, h dbHost) {
 	h.Sh("apt-get install -y -qq locales; cp /usr/share/i18n/locales/C /usr/share/i18n/locales/en_NZ")
-	h.scroll("locale \"en_NZ.UTF-8\" {}\ndatabase \"shop\" {\ncollation = \"en_NZ.UTF-8\"\n}\n")
+	const shop = "scroll \"db\" {\ndatabase \"shop\" {\ncollation = \"en_NZ.UTF-8\"\n}\n}\n"
+	withLocale := func(block string) string { return "scroll \"base\" {\n" + block + "\n}\n" + shop }
+	h.Declare(withLocale(`locale "en_NZ.UTF-8" {}`))
 	h.Apply()
 	h.in("shop", "CREATE TABLE orders (item text); INSERT INTO orders VALUES ('tea')")
+	h.Declare(shop)
+	said := h.ApplyFails(3)
+	harness.Says(t, said, "PostgreSQL cannot open")
+	harness.Says(t, h.in("shop", "SELECT item FROM orders"), "tea")
+	h.Declare(withLocale(harness.Cures(t, h.Golem(1, "plan", machine.Site).Stderr)[0]))
+	harness.Says(t, h.Plan(), "No changes.")
 	harness.Says(t, h.Destroy().Stdout, "PostgreSQL cannot open it without locale:en_NZ.UTF-8")
 	h.Apply()
 	harness.Says(t, h.in("shop", "SELECT item FROM orders"), "tea")

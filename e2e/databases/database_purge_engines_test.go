@@ -152,8 +152,14 @@ func testACollationHoldsInAClusterWithICU(t *testing.T, h dbHost) {
 		return h.Must("env", "-C", "/", "runuser", "-u", "postgres", "--", "psql", "-XAt", "-p", "5433", database, "-c", statement)
 	}
 	sql("postgres", "CREATE DATABASE earlier")
-	h.scroll("database \"shop\" {\nport = 5433\ncollation = \"C\"\n}\ndatabase \"earlier\" {\nport = 5433\ncollation = \"C.UTF-8\"\n}\n")
-	harness.Says(t, h.shown(h.Apply().Stdout), "The database orders text by ICU's rules")
+	declare := func(earlier string) {
+		h.scroll("database \"shop\" {\nport = 5433\ncollation = \"C\"\n}\ndatabase \"earlier\" {\nport = 5433\n" + earlier + "\n}\n")
+	}
+	declare(`collation = "C.UTF-8"`)
+	said := h.ApplyFails(1)
+	harness.Says(t, said, "the database orders text by ICU's rules")
+	declare(harness.Cures(t, said)[0])
+	h.Apply()
 	harness.Says(t, sql("shop", "SELECT string_agg(x, ' ' ORDER BY x) FROM unnest('{a,B,c}'::text[]) x"), "B a c")
 	harness.Says(t, h.Plan(), "No changes.")
 }

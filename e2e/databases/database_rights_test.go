@@ -68,6 +68,12 @@ func testAPlanWithoutChangesNamesRightsBeyondTheDeclared(t *testing.T, h dbHost)
 	if said := h.Apply("--quiet"); said.Stdout+said.Stderr != "" {
 		t.Errorf("a quiet apply without changes says:\n%s%s", said.Stdout, said.Stderr)
 	}
+	said := h.Golem(3, "status").Stdout
+	t.Log(said)
+	harness.SaysAll(t, said, `it can do more than "read" on shop: DELETE`, `"shop" = "all"`)
+	h.scroll(userWith("ann", "all"))
+	h.Apply()
+	harness.Hides(t, "can do more", h.Run("golem", "status").Stdout)
 }
 
 func testALowerLevelIsTrueAfterALostJournal(t *testing.T, h dbHost) {

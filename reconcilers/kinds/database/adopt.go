@@ -88,6 +88,9 @@ func (databases) Adopt(ctx context.Context, w *port.World, id string) (scrolls.A
 	if at.Engine != postgresql {
 		return a, nil
 	}
+	if db.ICU { // it ignores its collation
+		delete(a, "collation")
+	}
 	inside, err := s.contentsOf(ctx, at.Name)
 	if err != nil {
 		return nil, err

@@ -162,7 +162,7 @@ func (databases) Want(ctx context.Context, w *port.World, v databaseView) (datab
 		err = bringBack(w, v, &t)
 	}
 	if err == nil && s != nil {
-		err = warnOfDatabase(ctx, w, s, v, &t)
+		err = judgeExisting(ctx, w, s, v, &t)
 	}
 	if err == nil {
 		t.Missing, err = checkOnServer(ctx, w, s, v, t.To)

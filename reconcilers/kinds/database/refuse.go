@@ -174,15 +174,17 @@ func localeWarnings(w *port.World, db Database) []port.Warning {
 	return nil
 }
 
-// warnOfDatabase warns if an existing database ignores its declared collation, or if its new owner cannot read the tables.
-func warnOfDatabase(ctx context.Context, w *port.World, s *server, v databaseView, t *databaseTarget) error {
+// judgeExisting refuses a collation that an existing database ignores, and warns if its new owner cannot read the tables.
+func judgeExisting(ctx context.Context, w *port.World, s *server, v databaseView, t *databaseTarget) error {
 	if !v.Now.Exists || s.database(v.Now.At.Name) == nil {
 		return nil
 	}
 	args := databaseArgumentsOf(v.Glyph.Attrs)
 	if v.Now.icu && args.collation != "" {
-		t.Warnings = append(t.Warnings, port.Warning{Argument: "collation", Message: "The database orders text by ICU's rules, and " +
-			"not by this collation. To change that, declare a database with another name, and move the data there."})
+		t.Harms = append(t.Harms, port.Harm{
+			Argument: "collation", What: "the database orders text by ICU's rules, and not by this collation; only a new database can have it",
+			Cures: []string{"collation = null"},
+		})
 	}
 	owner := args.owner
 	if owner == "" || owner == v.Now.Owner {

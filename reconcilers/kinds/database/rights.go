@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"golem/internal/lists"
 	"golem/internal/phrases"
@@ -107,8 +108,9 @@ func (u User) loses(to User, database string) bool {
 }
 
 // warnOfRights warns if the user has more rights than declared, or if its views and routines may fail after a revoke.
-func warnOfRights(ctx context.Context, w *port.World, s *server, now User, t *userTarget) error {
+func warnOfRights(ctx context.Context, w *port.World, s *server, v userView, t *userTarget) error {
 	var exceeded []string
+	now := v.Now
 	for _, database := range databasesOf(now, t.To) {
 		level := t.To.Levels[database]
 		if level == "all" || isPurged(w, t.To.At.sibling(database)) {
@@ -123,6 +125,7 @@ func warnOfRights(ctx context.Context, w *port.World, s *server, now User, t *us
 		}
 		message := describeBeyond(beyond, t.To.At.Name, database, level)
 		t.Warnings = append(t.Warnings, port.Warning{Argument: "grants", Message: message, Standing: true})
+		t.Harms = append(t.Harms, harmsOfRights(v, beyond, database, level)...)
 		if !isAbove(t.To.levelOn(database), level) { // otherwise the plan's summary already shows the wider access
 			exceeded = append(exceeded, host.Quoted(database))
 		}
@@ -133,6 +136,26 @@ func warnOfRights(ctx context.Context, w *port.World, s *server, now User, t *us
 		t.Reason = "it has other rights on " + phrases.AndList(exceeded)
 	}
 	return warnOfDefinitions(ctx, w, s, now, t)
+}
+
+// harmsOfRights makes golem status fail for the grants that exceed an applied level. It leaves out the rights that the scroll or the
+// server's defaults may explain: those of an owner, of everybody, and of a role if the glyph has member_of. It refuses no edit, since an
+// edit may revoke other rights.
+func harmsOfRights(v userView, beyond []access, database, level string) []port.Harm {
+	if len(v.Set) == 0 || !UserKind.Same(v.OnlyLayer(), v.Glyph) {
+		return nil
+	}
+	user, hasRoles := v.Now.At.Name, len(port.Strings(v.Glyph.Attrs, "member_of")) > 0
+	granted := slices.DeleteFunc(slices.Clone(beyond), func(a access) bool {
+		isForEverybody, isFromRole := a.Role == "" || a.Role == mariaPublic, hasRoles && a.Role != user
+		return a.Owns || isForEverybody || isFromRole
+	})
+	if len(granted) == 0 {
+		return nil
+	}
+	sentences := describeBeyond(granted, user, database, level)
+	left := strings.ToLower(sentences[:1]) + strings.TrimSuffix(sentences[1:], ".")
+	return []port.Harm{{Argument: "grants", What: left, Left: left, Cures: []string{fmt.Sprintf(`%q = "all"`, database)}, Where: "in its grants"}}
 }
 
 // describeBeyond returns the warning about privileges that exceed the declared level.

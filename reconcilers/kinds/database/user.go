@@ -224,7 +224,7 @@ func (users) Want(ctx context.Context, w *port.World, v userView) (userTarget, e
 			t.Reason = "it is gone"
 		}
 	}
-	return t, warnOfRights(ctx, w, s, v.Now, &t)
+	return t, warnOfRights(ctx, w, s, v, &t)
 }
 
 // setDeclared plans the user's password, its need of TLS, its grants and its memberships. The first result names a

@@ -40,7 +40,7 @@ func (users) Undeclare(ctx context.Context, w *port.World, v userView) (userTarg
 		to.place, to.Login, to.userBookkeeping = t.To.place, to.Login && !to.Opened, userBookkeeping{}
 		t.To, t.Effect, t.Reason = to, port.EffectRestore, describeUserChange(v.Now, to)
 		if err = checkUserChange(ctx, w, s, v.Now, &t.To); err == nil {
-			err = warnOfRights(ctx, w, s, v.Now, &t)
+			err = warnOfRights(ctx, w, s, v, &t)
 		}
 		return t, err
 	}

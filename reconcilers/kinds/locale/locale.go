@@ -88,7 +88,14 @@ func (locales) Undeclare(ctx context.Context, w *port.World, v single.View[Local
 	}
 	t := single.Target[Locale]{To: v.Found, Effect: port.EffectDelete, Reason: "golem made it", Touches: []string{pathOf(v.Resource)}}
 	if v.Now.There && w.Host.Booted && !w.Applying {
-		t.Warnings = uses.Warnings("The locale", database.UsesOfLocale(ctx, w, v.Resource))
+		users := database.UsesOfLocale(ctx, w, v.Resource)
+		t.Warnings = uses.Warnings("The locale", users) // for a rollback or a destroy, which no harm stops
+		if len(users) > 0 {
+			t.Harms = []port.Harm{{
+				Key: v.Glyph.Key, What: "the locale would go, and " + uses.Text(users),
+				Cures: []string{fmt.Sprintf("locale %q {}", port.Str(v.Glyph.Attrs, "name"))}, Where: "in the scroll again",
+			}}
+		}
 	}
 	return t, nil
 }
