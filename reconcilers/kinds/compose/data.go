@@ -2,7 +2,6 @@ package compose
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -82,21 +81,11 @@ func (d dataFinder) locateData(ctx context.Context, e checkpoint.Entry, set *por
 
 // volumeDir returns the directory that has a volume's files, or "" if there is no such volume.
 func (c client) volumeDir(ctx context.Context, name string) (string, error) {
-	var found []struct {
-		Driver, Mountpoint string
-		Options            map[string]string
+	v, err := c.inspectVolume(ctx, name)
+	if v == nil {
+		return "", err
 	}
-	out, err := c.query(ctx, "volume", "inspect", name)
-	if failed, ok := errors.AsType[*host.CommandError](err); ok && strings.Contains(strings.ToLower(failed.Message), "no such volume") {
-		return "", nil
-	}
-	if err == nil {
-		err = json.Unmarshal([]byte(out), &found)
-	}
-	if err != nil || len(found) == 0 {
-		return "", host.Wrap(err, "inspect the volume", name)
-	}
-	switch v := found[0]; {
+	switch {
 	case v.Driver == "local" && len(v.Options) == 0:
 		return v.Mountpoint, nil
 	case v.Driver == "local" && slices.Contains(strings.Split(v.Options["o"], ","), "bind"):

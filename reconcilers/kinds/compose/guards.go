@@ -201,16 +201,6 @@ func (t *turn) checkExternalNetworks(m *model) error {
 	return nil
 }
 
-// warnOfVolumes warns that changing an existing volume's definition has no effect, because golem never recreates a
-// volume.
-func (t *turn) warnOfVolumes() {
-	for _, name := range changedKeys(t.From.Volumes, t.To.Volumes) {
-		if t.From.Volumes[name] != "" && t.To.Volumes[name] != "" {
-			t.warn(t.sourceAttr(), "The volume %s exists, so its new definition has no effect. Give it another name, and copy its data.", name)
-		}
-	}
-}
-
 func (t *turn) warn(argument, format string, args ...any) {
 	t.Warnings = append(t.Warnings, port.Warning{Key: t.glyph.Key, Argument: argument, Message: fmt.Sprintf(format, args...)})
 }

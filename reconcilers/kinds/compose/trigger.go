@@ -2,7 +2,9 @@ package compose
 
 import (
 	"context"
+	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -11,6 +13,7 @@ import (
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/triggers"
 	"golem/scrolls"
+	"golem/state"
 )
 
 // Glyphs are applied in the scroll's order. A file declared after a project thus changes when the project is already
@@ -51,16 +54,42 @@ func (t *turn) rememberForTriggers() {
 	*forecastOf(t.w, t.name) = forecast{result: result, earlierTurns: t.earlierTurns}
 }
 
-// warnOfLateFiles warns if a service reads a file that is declared later in the scroll and triggers no restart. A change
-// to that file would need a second apply.
-func (t *turn) warnOfLateFiles() {
+// judgeLateFiles warns if a service reads a file that is declared later in the scroll and triggers no restart. A change
+// to that file would need a second apply. If this run makes such a change, and a service mounts that very file, it refuses the project.
+func (t *turn) judgeLateFiles() {
 	for _, g := range t.w.Glyphs[len(t.w.Above(t.glyph)):] {
 		isRead := triggers.WritesContent(g.Kind) && t.To.reads(triggers.PathOf(g.Key))
 		if !isRead || triggers.Of(triggersOf(t.glyph)[0], t.glyph).Covers(g.Key) {
 			continue
 		}
+		t.Harms = append(t.Harms, t.harmsOfLateFile(g)...)
 		t.warn("", "A service reads %s, which is declared below the project, so a change of it takes a second apply. Declare it above.", g.Key)
 	}
+}
+
+// harmsOfLateFile returns the harm of starting the services before the run writes a file that one of them mounts.
+func (t *turn) harmsOfLateFile(g *scrolls.Glyph) []port.Harm {
+	file := triggers.PathOf(g.Key)
+	mountsFile := func(s service) bool { return slices.Contains(s.Reads, file) }
+	if g.Kind != "file" || port.Absent(g.Attrs) || !slices.ContainsFunc(slices.Collect(maps.Values(t.To.Services)), mountsFile) {
+		return nil
+	}
+	lead := fmt.Sprintf("a service mounts %s, which is declared below the project, so ", g.Key)
+	if n, err := t.w.Look(file); err == nil && n.Type == host.Absent {
+		return []port.Harm{{
+			What: lead + "docker would create a directory in its place", Where: "above the project, by moving its block there",
+			Cures: []string{fmt.Sprintf("file %q { … }", file)},
+		}}
+	}
+	hasOtherContent := func(l state.Layer) bool {
+		isSame := func(argument string) bool { return reflect.DeepEqual(l.Glyph.Attrs[argument], g.Attrs[argument]) }
+		return l.Key == g.Key && !(isSame("content") && isSame("source"))
+	}
+	if record := t.w.Record(port.PathSort, realPath(t.w, file)); record == nil || !slices.ContainsFunc(record.Layers, hasOtherContent) {
+		return nil
+	}
+	keys := append(slices.Clone(t.args.restartOn), string(g.Key))
+	return []port.Harm{{What: lead + "it would keep the old content", Cures: []string{`restart_on = ["` + strings.Join(keys, `", "`) + `"]`}}}
 }
 
 // Foretell is a part of the port.ResourceType.

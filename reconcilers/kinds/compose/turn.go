@@ -141,8 +141,10 @@ func (t *turn) planDeclared() error {
 	if err := cmp.Or(t.planMovedServices(m), t.planCheckpoint(), t.checkVersion1(m), t.checkMajorVersions(m)); err != nil {
 		return err
 	}
-	t.warnOfLateFiles()
-	t.warnOfVolumes()
+	t.judgeLateFiles()
+	if err := t.judgeVolumes(m); err != nil {
+		return err
+	}
 	if warning := t.filePlanner.lostAccessWarning(); warning != "" && t.args.hasSource && !t.w.RollsBack {
 		t.warn("source", "%s", warning)
 	}

@@ -15,6 +15,7 @@ import (
 type composeProject struct {
 	Name               string
 	Services, Networks map[string]map[string]any
+	Volumes            map[string]map[string]any `yaml:",omitempty"` // only printed again
 
 	dir   string
 	files []string
@@ -104,6 +105,9 @@ func (c *Compose) load(p *composeProject, stdin []byte) (a Answer) {
 		var part composeProject
 		if err := yaml.Unmarshal([]byte(os.Expand(string(text), lookUp)), &part); err != nil {
 			return Answer{Err: err.Error() + "\n", Code: 15}
+		}
+		if part.Volumes != nil {
+			p.Volumes = part.Volumes
 		}
 		for name, service := range part.Services {
 			if p.Services[name] == nil {
