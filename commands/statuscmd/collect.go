@@ -260,12 +260,12 @@ func (c *collector) driftOf(ctx context.Context, name string) []status.Finding {
 	return all
 }
 
-// addEditedCheckouts adds a note for each warning of a plan about local changes in a git checkout.
+// addEditedCheckouts reports as drift each warning of a plan about local changes in a git checkout.
 func (c *collector) addEditedCheckouts(scroll string, p *plan.Plan) {
 	for _, w := range p.Warnings {
 		if applied, _ := c.snap.InForce(scrolls.Key(w.Key)); applied.Key.Kind() == "git" && w.Argument == "version" {
 			next := host.CommandText([]string{"git", "-C", applied.Resource, "status"})
-			c.AddProblem(status.Note, scroll, c.env.UI.OneLine(w.Key+": "+strings.TrimSuffix(w.Message, ".")), next)
+			c.AddProblem(status.Drift, scroll, c.env.UI.OneLine(w.Key+": "+strings.TrimSuffix(w.Message, ".")), next)
 		}
 	}
 }

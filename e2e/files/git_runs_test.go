@@ -44,11 +44,14 @@ func testThePlanAndStatusNameEdits(t *testing.T, m *machine.Machine) {
 		t.Errorf("an untracked file counts as an edit:\n%s", said)
 	}
 	inApp(m, "rm untracked gone; echo mine >f")
-	for _, said := range []string{m.Plan("--detailed-exitcode"), m.Apply().Stdout, m.Golem(0, "status").Stdout} {
+	for _, said := range []string{m.Plan("--detailed-exitcode"), m.Apply().Stdout, m.Golem(3, "status").Stdout} {
 		t.Log(said)
 		harness.Says(t, said, "local changes in f, gone")
 	}
-	inApp(m, "git checkout -q .")
+	harness.Says(t, m.Golem(3, "status", "--json").Stdout, `"drift"`)
+	inApp(m, "grep -x mine f; git checkout -q gone; git update-index --assume-unchanged f")
+	m.Golem(0, "status")
+	inApp(m, "git update-index --no-assume-unchanged f; git checkout -q .")
 }
 
 func testRollbackReturnsToTheCommit(t *testing.T, m *machine.Machine) {

@@ -7,8 +7,8 @@ import (
 	"golem/reconcilers/port"
 )
 
-// warnOfEdits returns a warning that names the edited and deleted tracked files of a checkout, or nothing. Such edits are no
-// drift, because golem never discards local changes. golem status repeats the warning.
+// warnOfEdits returns a warning that names the edited and deleted tracked files of a checkout, or nothing. golem status reports
+// the warning as drift. No apply repairs that drift, because golem never discards local changes.
 func warnOfEdits(ctx context.Context, w *port.World, v view) []port.Warning {
 	if w.Applying || v.NoObserve || !v.Now.observed {
 		return nil
