@@ -151,7 +151,8 @@ func (h pastHost) testOtherLogins() {
 	defer h.Must("userdel", "scanner")
 	h.Sh("printf 'AllowUsers me@192.0.2.* old scanner\\nMatch User me\\nPasswordAuthentication yes\\n' >>" + sshdConfig)
 	h.Declare(hurried + useModule("sshd", `users = ["me", "scanner"]`))
-	harness.SaysAll(h.T, h.warnings(), "lock out scanner: they log in with a password", "in a Match block.", "admits me from every address")
+	harness.SaysAll(h.T, h.warnings(), "lock out scanner: they log in with a password", "in a Match block.")
+	harness.Hides(h.t, "from every address", h.warnings())
 
 	h.Sh("sed -Ei '/^AllowUsers/d; s/^(KbdInteractive|ChallengeResponse)Authentication no/AuthenticationMethods publickey,keyboard-interactive/' " + sshdConfig)
 	h.Apply()

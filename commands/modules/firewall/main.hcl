@@ -4,6 +4,7 @@ locals {
 
   podman_bridges = ["podman*", "cni-podman*"]
   bridges        = concat(["docker0", "br-*"], local.podman_bridges)
+  guest_bridges  = ["lxcbr*", "lxdbr*", "incusbr*", "virbr*"]
 
   # One for each protocol, port and source. The source "" is everybody.
   openings = distinct(flatten([
@@ -27,6 +28,7 @@ locals {
     trusted        = var.trusted_interfaces
     bridges        = local.bridges
     podman_bridges = local.podman_bridges
+    guest_bridges  = local.guest_bridges
   })
 
   # sshd may start on another port, and nftables.service flushes all tables. So the table is loaded again after both.

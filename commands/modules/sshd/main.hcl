@@ -4,7 +4,7 @@ data "command" "socket" {
   default = ""
 }
 
-# The keywords for which the host's own value is stricter than the module's default.
+# The keywords for which the host's own value is stricter than the module's default, and its limits like "AllowUsers ada@10.*".
 data "command" "stricter" {
   run     = concat(local.golem, ["stricter"])
   default = ""
@@ -21,13 +21,20 @@ locals {
   drop_in  = "/etc/ssh/sshd_config.d/00-golem.conf"
   listen   = "/etc/systemd/system/ssh.socket.d/golem.conf"
   socketed = data.command.socket.stdout == "enabled"
+  stricter = split("\n", data.command.stricter.stdout)
   settings = templatefile("sshd.conf.tftpl", {
     port       = var.port
     passwords  = var.passwords
     root_login = var.root_login
-    users      = var.users
-    stricter   = split("\n", data.command.stricter.stdout)
+    users      = local.users
+    stricter   = local.stricter
   })
+
+  # AllowUsers lines add up, so a bare name would lift the host's limit on that user's addresses.
+  users = flatten([
+    for name in var.users :
+    coalescelist([for line in local.stricter : trimprefix(line, "AllowUsers ") if startswith(line, "AllowUsers ${name}@")], [name])
+  ])
 
   # systemd does not start a socket while its service runs. Open sessions outlive the stop.
   restart_socket = <<-EOT

@@ -187,7 +187,7 @@ func (d *dropIn) checkOtherUsers() error {
 	for _, line := range hostLines(d.now, "AllowUsers") {
 		others := slices.DeleteFunc(slices.Clone(line.Words), func(pattern string) bool {
 			name, _, _ := strings.Cut(pattern, "@")
-			return slices.Contains(users, name)
+			return slices.Contains(users, name) || slices.Contains(users, pattern)
 		})
 		if len(users) > 0 && len(others) > 0 {
 			return object("sshd also admits %s, because %s says %q, and such lines add up. Remove that line, or add to users.",

@@ -13,8 +13,9 @@ import (
 // graceTime is the LoginGraceTime of the module sshd.
 const graceTime = 30 * time.Second
 
-// stricterSettings returns the keywords that the module sshd leaves out, because the host is stricter than its default.
-// A drop-in that lets root in already goes on doing so: somebody may rely on that login.
+// stricterSettings returns the keywords that the module sshd leaves out, because the host is stricter than its default, and
+// a line like "AllowUsers ada@10.*" for each limit of a user's addresses. A drop-in that lets root in already, or a user from every address,
+// goes on doing so: somebody may rely on that login.
 func stricterSettings(h *host.Host) (keywords []string) {
 	s := sshd.New(h)
 	letsRootIn := func(l sshd.Line) bool { return l.File == dropInFile && l.Words[0] == "prohibit-password" }
@@ -27,7 +28,22 @@ func stricterSettings(h *host.Host) (keywords []string) {
 	if line, isSet := hostSetting(s, "AuthenticationMethods"); isSet && promptsOnlyWithKey(line.Words) {
 		keywords = append(keywords, "KbdInteractiveAuthentication")
 	}
+	for _, entry := range addressLimits(s) {
+		keywords = append(keywords, "AllowUsers "+entry)
+	}
 	return keywords
+}
+
+// addressLimits returns the host's entries of AllowUsers like ada@10.*, for the users whom no line admits from every address.
+func addressLimits(s *sshd.Server) (entries []string) {
+	isInMatch := func(l sshd.Line) bool { return l.InMatch }
+	admitted := wordsOf(slices.DeleteFunc(slices.Clone(s.Lines("AllowUsers")), isInMatch), "allowusers")
+	for _, entry := range wordsOf(slices.DeleteFunc(hostLines(s, "AllowUsers"), isInMatch), "allowusers") {
+		if user, _, isLimited := strings.Cut(entry, "@"); isLimited && !slices.Contains(admitted, user) {
+			entries = append(entries, entry)
+		}
+	}
+	return entries
 }
 
 // promptsOnlyWithKey reports whether the lists of AuthenticationMethods use PAM's prompt, and only as a second factor.

@@ -56,3 +56,15 @@ func TestThePromptStaysOnlyAsASecondFactor(t *testing.T) {
 		}
 	}
 }
+
+func TestTheHostsLimitOfAUsersAddressesStays(t *testing.T) {
+	for config, want := range map[string][]string{
+		"AllowUsers ada@10.* bob\nAllowUsers ada@::1": {"AllowUsers ada@10.*", "AllowUsers ada@::1"},
+		"AllowUsers ada@10.* ada":                     nil,
+		"Match LocalPort 22\nAllowUsers ada@10.*":     nil,
+	} {
+		if got := stricterSettings(hostWithSshdConfig(t, config)); !slices.Equal(got, want) {
+			t.Errorf("%q: got %q, want %q", config, got, want)
+		}
+	}
+}
