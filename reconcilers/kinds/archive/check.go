@@ -95,7 +95,7 @@ func (l *lister) finish() (*List, error) {
 
 // listed builds the sorted List, and checks its totals against the bounds.
 func (l *lister) listed(dirs map[string]bool) (*List, error) {
-	out := &List{dirs: len(dirs) - 1, files: len(l.order)}
+	out := &List{dirs: len(dirs) - 1, files: len(l.order), Dropped: l.dropped}
 	if len(l.order)+len(dirs) > l.bounds.Entries {
 		return nil, &HostileError{Archive: l.from, Faults: []string{fmt.Sprintf("it unpacks to more than %d files and directories", l.bounds.Entries)}}
 	}

@@ -52,7 +52,7 @@ func sampleArchive(t *rapid.T) scrolls.Attrs {
 	data := rapid.SampledFrom(suiteArchives).Draw(t, "archive")
 	a := scrolls.Attrs{
 		"path":   rapid.SampledFrom([]string{"/d", "/d", "/new/place"}).Draw(t, "path"),
-		"source": map[string]any{"path": "it.tar", "sha256": host.FileNode(data).Hash, "size": json.Number(fmt.Sprint(len(data)))},
+		"source": map[string]any{"path": "it.gz", "sha256": host.FileNode(data).Hash, "size": json.Number(fmt.Sprint(len(data)))},
 	}
 	if rapid.Bool().Draw(t, "exclude") {
 		a["exclude"] = []any{"ln", "other"}

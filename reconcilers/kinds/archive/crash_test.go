@@ -38,6 +38,10 @@ func archiveAct(act string) *scrolls.Scroll {
 		leaf("app", applytest.Archive("/srv/app", "app-2.tar.gz", scrolls.Attrs{"owner": fmt.Sprint(os.Geteuid())}), applytest.Archive("/new/plug", "plug.tar.xz", nil))
 	case "archive three":
 		leaf("app", applytest.Archive("/srv/app", "app-3.zip", nil), beside)
+	case "archive bzip2":
+		leaf("app", applytest.Archive("/srv/app", "app-4.tar.bz2", nil), beside)
+	case "archive windows and single":
+		leaf("app", applytest.Archive("/srv/app", "app-5.zip", nil), applytest.Archive("/srv/app", "conf.bz2", nil), beside)
 	default:
 		return nil
 	}
@@ -63,6 +67,8 @@ var archiveActs = []struct {
 	{"Fresh", nil, "archive one"},
 	{"NextVersion", []string{"archive one"}, "archive two"},
 	{"ThirdVersion", []string{"archive two"}, "archive three"},
+	{"Bzip2", []string{"archive one"}, "archive bzip2"},
+	{"WindowsZipAndSingleFile", []string{"archive two"}, "archive windows and single"},
 	{"Destroy", []string{"archive one", "archive two"}, "none"},
 }
 

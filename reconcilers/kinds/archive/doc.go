@@ -5,7 +5,7 @@
 //
 //   - kind.go declares the arguments. fetch.go opens the archive: from a local path, a URL or the journal. The loader
 //     presents a local directory as a tar (scrolls.OpenContent).
-//   - read.go iterates over the entries. list.go and check.go refuse an archive with an unsafe entry.
+//   - read.go iterates over the entries, with zip.go and single_file.go. list.go and check.go refuse an archive with an unsafe entry.
 //   - turn.go compares the recorded entries, the declared entries and the host. path.go plans each path,
 //     and times.go its modification time.
 //   - prepare.go adds the parts that depend on earlier turns. judge.go and diff.go describe the changes for the plan.

@@ -19,11 +19,19 @@ import (
 // A cache holds the entry lists of a run's archives, so that each archive is listed once.
 type cache struct {
 	mu    sync.Mutex
-	lists map[scrolls.ContentID]*List
+	lists map[listID]*List
 }
 
+// A listID has the source's name, because a single compressed file is unpacked under that name.
+type listID struct {
+	content scrolls.ContentID
+	name    string
+}
+
+func listIDOf(g *scrolls.Glyph) listID { return listID{Kind.CID(g), argumentsOf(g.Attrs).fileName()} }
+
 func cacheOf(h *host.Host) *cache {
-	return host.Remember(&h.Cache, "archives", func() *cache { return &cache{lists: map[scrolls.ContentID]*List{}} })
+	return host.Remember(&h.Cache, "archives", func() *cache { return &cache{lists: map[listID]*List{}} })
 }
 
 // errNotDownloaded means that an archive is neither in a local file nor in the journal.
@@ -72,7 +80,7 @@ func openFromJournal(w *port.World, g *scrolls.Glyph) (*openArchive, error) {
 // listFor returns the validated entries of a glyph's archive. An apply downloads the archive if needed; a plan gets
 // errNotDownloaded instead.
 func listFor(ctx context.Context, w *port.World, g *scrolls.Glyph) (*List, error) {
-	cache, id := cacheOf(w.Host), Kind.CID(g)
+	cache, id := cacheOf(w.Host), listIDOf(g)
 	list := cache.list(id)
 	if list != nil {
 		return list, nil
@@ -101,7 +109,7 @@ func listFor(ctx context.Context, w *port.World, g *scrolls.Glyph) (*List, error
 }
 
 // list returns an archive's cached entries, or nil.
-func (c *cache) list(id scrolls.ContentID) *List {
+func (c *cache) list(id listID) *List {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.lists[id]

@@ -188,6 +188,9 @@ func (t *turn) judgeDeclared(g *scrolls.Glyph, old *state.Layer) {
 	if old == nil && !a.acts() {
 		c.Reason = a.brief() + "; already correct"
 	}
+	if dropped := t.dropped[g.Key]; len(dropped) > 0 {
+		c.Reason += fmt.Sprintf("; strip drops %s (%s)", files(len(dropped)), shownNames(dropped))
+	}
 	t.Declare(&Kind, old, g, c, a.acts())
 }
 

@@ -22,8 +22,11 @@ var Kind = port.Kind{
 	Sort: port.ArchiveSort, Shape: "archive:PATH:NAME", Serves: true, Traced: true,
 	Kind: scrolls.Kind{
 		Name: "archive", Version: 1, LabelAttr: "path", Divided: true,
-		Doc: "The files of an archive or of a local directory, put into a directory. The archive is tar, tar.gz, tar.zst, tar.xz or zip; golem " +
-			"recognizes which by its content. NAME in the key is the name of the source.\n\n" +
+		Doc: "The files of an archive or of a local directory, put into a directory. The archive is tar, tar.gz, tar.bz2, tar.xz, tar.zst or zip; golem " +
+			"recognizes which by its content. In a zip from Windows, backslashes separate directories. NAME in the key is the name of the source.\n\n" +
+			"A single file that ends in `.gz`, `.bz2`, `.xz` or `.zst` is unpacked under the source's name, without that ending. It gets " +
+			"the mode 0644, or 0755 if it is an ELF program or begins with `#!`. If the source is private and outside the scroll's " +
+			"directories, only the owner may read the file.\n\n" +
 			"A directory as `source` counts as a tar of its files, links and directories, without any `.git`, and without times. " +
 			"Modes are copied, except write permission for the group and others, so clones with the umasks 022 and 002 are equal. " +
 			"The plan warns if files become less readable, as they do from a clone with the umask 027. " +
@@ -55,7 +58,8 @@ var Kind = port.Kind{
 			},
 			{
 				Name: "strip", Type: cty.Number, Default: "`0`",
-				Doc: "How many leading directories to remove from each name. Entries with no more parts than that are not unpacked.",
+				Doc: "How many leading directories to remove from each name. Entries with no more parts than that are not unpacked, " +
+					"and the plan counts such files. Unlike tar's `--strip-components`, it does not count a leading `./`: for `./app/bin`, write `1` where tar needs `2`.",
 			},
 			{
 				Name: "include", Type: cty.List(cty.String), Default: "everything",
@@ -80,6 +84,7 @@ type arguments struct {
 	source           string // a URL, or a local path as the scroll has it
 	isURL            bool
 	isDirectory      bool // the source is a local directory, which golem reads as if it were a tar
+	isPrivate        bool // the source is outside the scroll's directories, and not everybody may read it
 	sha256           string
 	hasSHA256        bool
 	strip            int
@@ -97,6 +102,7 @@ func argumentsOf(a scrolls.Attrs) arguments {
 		args.source, args.isURL = source, true
 	case map[string]any:
 		args.source, args.isDirectory = port.Str(source, "path"), source["directory"] == true
+		args.isPrivate = source[scrolls.SourceIsClosed] == true
 	}
 	return args
 }

@@ -25,6 +25,8 @@ type List struct {
 	files int
 	dirs  int
 	size  int64
+	// Dropped names the files and links of which strip leaves nothing.
+	Dropped []string
 }
 
 // Bounds limit the unpacked size of an archive, as a defence against decompression bombs.
@@ -73,6 +75,7 @@ type lister struct {
 	wanted   map[string]port.ArchiveEntry
 	order    []string
 	dirModes map[string]int
+	dropped  []string
 	faults   []string
 	more     int
 }
@@ -100,6 +103,9 @@ func (p Archive) List(ctx context.Context, a scrolls.Attrs, bounds Bounds) (*Lis
 		if err == nil && at == bounds.Entries {
 			return nil, &HostileError{Archive: p.From, Faults: []string{fmt.Sprintf("it holds more than %d entries", bounds.Entries)}}
 		}
+		if _, isSingle := w.(*fileWalker); isSingle {
+			err = args.nameSingleFile(&e)
+		}
 		if err == nil {
 			err = l.take(e, at, w)
 		}
@@ -118,10 +124,7 @@ func (l *lister) broken(err error) error {
 	if bound, ok := errors.AsType[*boundError](err); ok {
 		return &HostileError{Archive: l.from, Faults: []string{bound.Error()}}
 	}
-	if errors.Is(err, io.ErrUnexpectedEOF) {
-		err = errors.New("it ends too early")
-	}
-	return fmt.Errorf("read %s: %w", l.from, err)
+	return fmt.Errorf("read %s: %w", l.from, endsTooEarly(err))
 }
 
 // fault records why an entry is refused. Beyond the first five, faults are only counted.
@@ -173,6 +176,9 @@ func (l *lister) take(e rawEntry, at int, content io.Reader) error {
 	}
 	l.raw[name] = entry
 	rel, ok := l.stripped(name)
+	if !ok && e.typ != host.Dir {
+		l.dropped = append(l.dropped, name)
+	}
 	if !ok || !l.selects(rel, e.typ) {
 		return nil
 	}

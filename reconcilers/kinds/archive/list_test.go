@@ -294,8 +294,8 @@ func TestAnArchiveWithAnUnsafeEntryIsRefused(t *testing.T) {
 			}
 		}
 	}
-	if _, err := entriesIn(zipOf(ok, member{name: `a\..\b`}), scrolls.Attrs{}, archive.DefaultBounds); err == nil || !strings.Contains(err.Error(), "backslashes") {
-		t.Errorf("a zip with backslashes: %v", err)
+	if _, err := entriesIn(zipOf(member{name: "dir/"}, member{name: `a\..\b`}), scrolls.Attrs{}, archive.DefaultBounds); err == nil || !strings.Contains(err.Error(), "backslashes") {
+		t.Errorf("a zip from Unix with slashes and backslashes: %v", err)
 	}
 }
 
@@ -419,7 +419,7 @@ func TestBrokenArchivesAreErrors(t *testing.T) {
 		says string
 	}{
 		"text": {[]byte("hello"), "no archive that golem knows"}, "a longer text": {bytes.Repeat([]byte("hello\n"), 500), "no archive that golem knows"},
-		"empty": {nil, "no archive that golem knows"}, "gzip of a text": {squeezed(bytes.Repeat([]byte("hello"), 300), "gz"), "no archive that golem knows"},
+		"empty": {nil, "no archive that golem knows"}, "gzip of a text": {squeezed(bytes.Repeat([]byte("hello"), 300), "gz"), "only if its name ends in"},
 		"cut": {whole[:len(whole)/2], "ends too early"}, "torn": {torn, "checksum"}, "no members": {tarball(), "nothing of it"},
 		"zip cut": {zipOf(member{name: "f", content: "x"})[:30], "unpack it"}, "xz window": {huge, "of memory"}, "encrypted": {encrypted, "encrypted"},
 	} {
@@ -468,4 +468,6 @@ var suiteArchives = [][]byte{
 	squeezed(tarball(member{name: "dir/", mode: 0o750}, member{name: "dir/it", content: strings.Repeat("large ", 20000)},
 		member{name: "other", typ: tar.TypeLink, target: "dir/it"}), "gz"),
 	zipOf(member{name: "it", typ: tar.TypeSymlink, target: "dir"}, member{name: "dir/"}, member{name: "found"}),
+	windowsZip(`dir\it`, `dir\sub\`),
+	squeezed([]byte("a single file\n"), "gz"),
 }

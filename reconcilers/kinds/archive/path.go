@@ -312,7 +312,7 @@ func (t *turn) isSecond(p *plannedPath) bool {
 // givesUp reports whether an archive's new version no longer contains the named directory. It is false if the archive's
 // entries are not cached: planning reads every changed archive, so this archive must be unchanged.
 func (t *turn) givesUp(key scrolls.Key, name string) bool {
-	list := cacheOf(t.w.Host).list(Kind.CID(t.w.InForce(key)))
+	list := cacheOf(t.w.Host).list(listIDOf(t.w.InForce(key)))
 	if list == nil {
 		return false
 	}

@@ -2,21 +2,21 @@ package archive
 
 import (
 	"archive/tar"
-	"archive/zip"
 	"bufio"
 	"bytes"
+	"compress/bzip2"
 	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"strings"
 	"time"
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/ulikunitz/xz"
 
+	"golem/internal/pattern"
 	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/replace"
@@ -82,11 +82,14 @@ func (b *bounded) Read(p []byte) (int, error) {
 // maxWindow limits the memory for a decompressor's window.
 const maxWindow = 256 << 20
 
-var errNoArchive = errors.New("it is no archive that golem knows: tar, tar.gz, tar.zst, tar.xz or zip")
+var errNoArchive = errors.New("it is no archive that golem knows: tar, zip, or compressed with gzip, bzip2, xz or zstd")
+
+// bzip2Start matches the start of a bzip2 stream: its block size, and the mark of a block or of the end.
+var bzip2Start = pattern.Of(`^BZh[1-9](1AY&SY|\x17rE8P)`)
 
 // Open detects the archive's format, and returns an iterator over its entries. Reading fails beyond the given unpacked size.
 func (p Archive) Open(ctx context.Context, most int64) (walker, error) {
-	head := make([]byte, 512)
+	head := make([]byte, tarBlock)
 	n, err := p.ReadAt(head, 0)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("read %s: %w", p.From, replace.WithoutPath(err))
@@ -96,10 +99,15 @@ func (p Archive) Open(ctx context.Context, most int64) (walker, error) {
 		return p.openZip(ctx, most)
 	}
 	var src io.Reader = bufio.NewReaderSize(io.NewSectionReader(p, 0, p.Size), 1<<18)
-	end, bare := func() {}, false
+	end, bare, mtime := func() {}, false, int64(0)
 	switch {
 	case bytes.HasPrefix(head, []byte{0x1f, 0x8b}):
-		src, err = gzip.NewReader(src)
+		var z *gzip.Reader
+		if z, err = gzip.NewReader(src); err == nil {
+			src, mtime = z, stampOf(z.ModTime)
+		}
+	case bzip2Start().Match(head):
+		src, err = bzip2.NewReader(src), nil
 	case bytes.HasPrefix(head, []byte{0x28, 0xb5, 0x2f, 0xfd}):
 		var z *zstd.Decoder
 		if z, err = zstd.NewReader(src, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxWindow), zstd.WithDecoderMaxMemory(2*maxWindow)); err == nil {
@@ -109,7 +117,7 @@ func (p Archive) Open(ctx context.Context, most int64) (walker, error) {
 		if err = checkWindow(head); err == nil {
 			src, err = xz.NewReader(src)
 		}
-	case len(head) < 512:
+	case len(head) < tarBlock:
 		return nil, errNoArchive
 	default:
 		bare = true
@@ -117,9 +125,33 @@ func (p Archive) Open(ctx context.Context, most int64) (walker, error) {
 	if err != nil {
 		return nil, fmt.Errorf("unpack it: %w", err)
 	}
-	in := &bounded{ctx, src, most, most}
-	r := tar.NewReader(in)
-	return &tarWalker{r: r, src: in, out: &bounded{ctx, r, most, most}, end: end, bare: bare}, nil
+	if bare {
+		return newTarWalker(&bounded{ctx, src, most, most}, end, true), nil
+	}
+	return openCompressed(&bounded{ctx, src, most, most}, mtime, end)
+}
+
+// openCompressed returns the walker for the output of a decompressor: a tar, or else a single file.
+func openCompressed(in *bounded, mtime int64, end func()) (walker, error) {
+	buffered := bufio.NewReader(in.r)
+	in.r = buffered
+	head, err := buffered.Peek(tarBlock)
+	switch {
+	case err != nil && !errors.Is(err, io.EOF):
+		end()
+		return nil, fmt.Errorf("unpack it: %w", endsTooEarly(err))
+	case beginsTar(head):
+		return newTarWalker(in, end, false), nil
+	}
+	return newFileWalker(in, head, mtime, end), nil
+}
+
+// endsTooEarly rewords the error for a truncated archive, and returns any other error as it is.
+func endsTooEarly(err error) error {
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		return errors.New("it ends too early")
+	}
+	return err
 }
 
 // checkWindow refuses an xz stream whose first block needs a dictionary larger than maxWindow. Later blocks are not
@@ -171,6 +203,11 @@ type tarWalker struct {
 	open bool
 }
 
+func newTarWalker(in *bounded, end func(), bare bool) *tarWalker {
+	r := tar.NewReader(in)
+	return &tarWalker{r: r, src: in, out: &bounded{in.ctx, r, in.most, in.most}, end: end, bare: bare}
+}
+
 // ErrUnmarked is the error for a tar that has no end-of-archive marker and no declared checksum.
 var ErrUnmarked = errors.New("it lacks the mark at the end of a tar, so it may have been cut short; if it is whole, write its sha256")
 
@@ -204,7 +241,6 @@ func (t *tarWalker) Next() (rawEntry, error) {
 
 // endOf returns the offset at which a tar entry ends, given the offset of its content. It returns -1 for a sparse file.
 func endOf(h *tar.Header, at int64) int64 {
-	const block = 512
 	switch h.Typeflag {
 	case tar.TypeLink, tar.TypeSymlink, tar.TypeChar, tar.TypeBlock, tar.TypeDir, tar.TypeFifo:
 		return at // these types have no content, whatever their size field has
@@ -216,7 +252,7 @@ func endOf(h *tar.Header, at int64) int64 {
 			return -1
 		}
 	}
-	return at + (h.Size+block-1)/block*block
+	return at + (h.Size+tarBlock-1)/tarBlock*tarBlock
 }
 
 // drain reads the rest of the stream, so that the decompressor verifies its checksum. It returns io.EOF on success.
@@ -256,91 +292,4 @@ func stampOf(t time.Time) int64 {
 		return 0
 	}
 	return t.UnixNano()
-}
-
-// A zipWalker is the walker for zip archives.
-type zipWalker struct {
-	files []*zip.File
-	at    int
-	r     io.ReadCloser
-	in    *bounded
-}
-
-func (p Archive) openZip(ctx context.Context, most int64) (walker, error) {
-	z, err := zip.NewReader(p, p.Size)
-	if err != nil {
-		return nil, fmt.Errorf("unpack it: %w", err)
-	}
-	return &zipWalker{files: z.File, at: -1, in: &bounded{ctx, nil, most, most}}, nil
-}
-
-func (z *zipWalker) Close() error {
-	if z.r == nil {
-		return nil
-	}
-	r := z.r
-	z.r = nil
-	return r.Close()
-}
-
-func (z *zipWalker) Next() (rawEntry, error) {
-	if err := z.Close(); err != nil {
-		return rawEntry{}, err
-	}
-	if z.at++; z.at >= len(z.files) {
-		return rawEntry{}, io.EOF
-	}
-	f := z.files[z.at]
-	e := rawEntry{name: f.Name, size: int64(min(f.UncompressedSize64, 1<<62)), typ: host.File, mtime: stampOf(f.Modified)}
-	const unix, darwin = 3, 19 // the creator's system (APPNOTE.TXT 4.4.2)
-	made := f.CreatorVersion >> 8
-	mode := f.Mode()
-	if made == unix || made == darwin {
-		e.mode = bitsOf(mode)
-	}
-	switch {
-	case f.Flags&1 != 0:
-		e.typ, e.what = host.Special, "encrypted"
-	case strings.Contains(f.Name, `\`):
-		e.typ, e.what = host.Special, "named with backslashes for slashes"
-	case strings.HasSuffix(f.Name, "/") || mode.IsDir():
-		e.typ = host.Dir
-	case made != unix && made != darwin, mode.IsRegular():
-	case mode&fs.ModeSymlink != 0:
-		target, err := io.ReadAll(io.LimitReader(z, maxTarget+1))
-		if err != nil {
-			return rawEntry{}, fmt.Errorf("read the link %s: %w", host.Quoted(f.Name), err)
-		}
-		e.typ, e.target = host.Link, string(target)
-	case mode&fs.ModeNamedPipe != 0:
-		e.typ, e.what = host.Special, "a pipe"
-	case mode&fs.ModeSocket != 0:
-		e.typ, e.what = host.Special, "a socket"
-	default:
-		e.typ, e.what = host.Special, "a device"
-	}
-	return e, nil
-}
-
-// bitsOf converts a FileMode to Unix mode bits, including setuid, setgid and sticky.
-func bitsOf(mode fs.FileMode) int {
-	bits := int(mode.Perm())
-	for of, bit := range map[fs.FileMode]int{fs.ModeSetuid: 0o4000, fs.ModeSetgid: 0o2000, fs.ModeSticky: 0o1000} {
-		if mode&of != 0 {
-			bits |= bit
-		}
-	}
-	return bits
-}
-
-func (z *zipWalker) Read(p []byte) (int, error) {
-	if z.r == nil {
-		r, err := z.files[z.at].Open()
-		if err != nil {
-			return 0, err
-		}
-		z.r = r
-		z.in.r = r
-	}
-	return z.in.Read(p)
 }

@@ -27,9 +27,17 @@ func InForce(w *port.World, l *state.Layer) bool {
 	return g != nil && Kind.CID(g) == Kind.CID(l.Glyph)
 }
 
-// entriesOf returns the entries of a glyph's archive. It takes them from the journal if this version is already unpacked,
-// and otherwise reads the archive.
+// entriesOf returns the entries of a glyph's archive.
 func entriesOf(ctx context.Context, w *port.World, resource string, g *scrolls.Glyph) ([]port.ArchiveEntry, error) {
+	list, err := listOf(ctx, w, resource, g)
+	if err != nil {
+		return nil, err
+	}
+	return list.Entries, nil
+}
+
+// listOf reads a glyph's archive. If this version is already unpacked, the list has only the entries, from the journal.
+func listOf(ctx context.Context, w *port.World, resource string, g *scrolls.Glyph) (*List, error) {
 	if r := w.Record(port.ArchiveSort, resource); r != nil {
 		for _, l := range r.Layers {
 			if l.Key != g.Key || Kind.CID(l.Glyph) != Kind.CID(g) {
@@ -43,14 +51,10 @@ func entriesOf(ctx context.Context, w *port.World, resource string, g *scrolls.G
 			for i, h := range held.Entries {
 				entries[i] = h.ArchiveEntry
 			}
-			return entries, nil
+			return &List{Entries: entries}, nil
 		}
 	}
-	list, err := listFor(ctx, w, g)
-	if err != nil {
-		return nil, err
-	}
-	return list.Entries, nil
+	return listFor(ctx, w, g)
 }
 
 // Keeps lists the directories that an archive needs. If the archive cannot be read yet, it returns only the destination.

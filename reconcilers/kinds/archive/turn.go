@@ -48,6 +48,8 @@ type turn struct {
 	// held has the recorded entries of each applied archive, and wants has the entries of each declared archive.
 	held  map[scrolls.Key]*port.HeldArchive
 	wants map[scrolls.Key][]port.ArchiveEntry
+	// dropped has the files that strip drops from each new or changed archive.
+	dropped map[scrolls.Key][]string
 	// paths has all affected paths by relative name. order has the same paths, each directory before its contents.
 	paths map[string]*plannedPath
 	order []*plannedPath
@@ -98,6 +100,7 @@ func newTurn(ctx context.Context, w *port.World, r port.Request, prepared bool) 
 	t := &turn{
 		ctx: ctx, w: w, Turn: &port.Turn{Request: r}, held: map[scrolls.Key]*port.HeldArchive{}, wants: map[scrolls.Key][]port.ArchiveEntry{},
 		paths: map[string]*plannedPath{}, taken: map[scrolls.Key]map[host.Bytes]bool{}, prepared: prepared, places: map[string]port.Place{},
+		dropped: map[scrolls.Key][]string{},
 	}
 	t.Work = t
 	if err := t.readRecord(); err != nil {
@@ -110,7 +113,7 @@ func newTurn(ctx context.Context, w *port.World, r port.Request, prepared bool) 
 		return t.Turn, nil
 	}
 	for _, g := range r.Set {
-		entries, err := entriesOf(ctx, w, r.Resource, g)
+		list, err := listOf(ctx, w, r.Resource, g)
 		if errors.Is(err, errNotDownloaded) && !w.Applying && g.Files["source"] == "" {
 			t.notDownloaded()
 			return t.Turn, nil
@@ -118,7 +121,7 @@ func newTurn(ctx context.Context, w *port.World, r port.Request, prepared bool) 
 		if err != nil {
 			return nil, asSourceError(g, err)
 		}
-		t.wants[g.Key] = entries
+		t.wants[g.Key], t.dropped[g.Key] = list.Entries, list.Dropped
 	}
 	t.readTimes()
 	if err := t.gather(); err != nil {

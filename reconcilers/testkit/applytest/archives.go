@@ -14,8 +14,9 @@ import (
 )
 
 // LawArchives are test archives made by real programs: three versions of an application, in which paths change between
-// file, directory and link, and a plugin to unpack beside them.
-var LawArchives = []string{"app-1.tar", "app-2.tar.gz", "app-3.zip", "plug.tar.xz"}
+// file, directory and link, and a plugin to unpack beside them. Two more versions are a tar.bz2 and a zip with backslashes,
+// and the last is a single file.
+var LawArchives = []string{"app-1.tar", "app-2.tar.gz", "app-3.zip", "plug.tar.xz", "app-4.tar.bz2", "app-5.zip", "conf.bz2"}
 
 // ArchiveDir returns the directory of the archives. Tests run in the directory of their own package.
 var ArchiveDir = sync.OnceValue(func() string {
