@@ -32,6 +32,9 @@ func changeFiles(ctx context.Context, w *port.World, store port.Store, m single.
 	if err := stop(ctx, w, m.To); err != nil {
 		return nil, err
 	}
+	if err := prepareNewSchedule(w, m); err != nil {
+		return nil, err
+	}
 	size := len(m.To.Paths)
 	if !m.Undo {
 		size = len(m.To.turn.replacements)

@@ -95,7 +95,7 @@ func renderUnits(g *scrolls.Glyph) map[string]host.Node {
 }
 
 // stampOf returns the file in which systemd records a persistent timer's last run (systemd.timer(5)).
-func stampOf(name string) string { return "/var/lib/systemd/timers/stamp-" + timerOf(name) }
+func stampOf(name string) string { return systemd.StampOf(timerOf(name)) }
 
 func envFile(name string) string { return bundleDir + "/" + name + ".env" }
 

@@ -57,7 +57,8 @@ var Kind = port.Kind{
 			{
 				Name: "schedule", Type: cty.String, Exposed: "the unit file",
 				Doc: "When to run it, like systemd's OnCalendar: `daily`, `Mon *-*-* 03:00`. golem creates a timer, which starts the " +
-					"program each time.",
+					"program each time. A new schedule waits for its next time, also in a rollback. A time that passes while the host is down " +
+					"is made up at the boot.",
 			},
 			{
 				Name: "restart", Type: cty.String, Default: "`on-failure`; `no` with a schedule",

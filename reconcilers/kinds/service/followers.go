@@ -55,7 +55,7 @@ func downFollowers(ctx context.Context, w *port.World, u *systemd.Unit) ([]*syst
 // stillDown runs daemon-reload, and returns the unit's PartOf= services that should run but do not. systemd's
 // generators need the reload to notice, for example, that a PostgreSQL cluster was set to manual start.
 func stillDown(ctx context.Context, w *port.World, id string) ([]*systemd.Unit, error) {
-	if err := systemd.System.Reread(ctx, w); err != nil {
+	if err := systemd.System.Reread(ctx, w, w.Host.UnitFiles...); err != nil {
 		return nil, err
 	}
 	u, err := systemd.Find(ctx, w, id)

@@ -165,7 +165,7 @@ func restoreUserLinks(ctx context.Context, w *port.World, m *systemd.Manager, no
 	if now.Unknown {
 		return nil
 	}
-	return m.Reread(ctx, w)
+	return m.Reread(ctx, w, changedFilesOf(w, m)...)
 }
 
 // Foretell is a part of the port.ResourceType. It plans a reload or restart only for a unit that will be running.

@@ -15,8 +15,7 @@ import (
 // Flush is a part of the port.ResourceType. It runs daemon-reload for each user whose unit files golem has changed, and fails if
 // a unit in use can no longer be loaded.
 func (userReconciler) Flush(ctx context.Context, w *port.World) error {
-	hasChangedFiles := len(w.Host.UserUnitFiles) > 0 && w.Applying
-	if !hasChangedFiles || !w.Host.Systemd() || !w.DirExists(systemd.UserRuntimeDirs) {
+	if len(w.Host.UserUnitFiles) == 0 || !w.Host.Systemd() || !w.DirExists(systemd.UserRuntimeDirs) {
 		return nil
 	}
 	defer w.Forget()
@@ -50,15 +49,20 @@ func flushUser(ctx context.Context, w *port.World, uid int) error {
 		return err
 	}
 	m.User = w.Host.UserName(uid)
-	files := slices.DeleteFunc(slices.Clone(w.Host.UserUnitFiles), func(p string) bool {
-		home, _ := host.UserUnitsHome(p)
-		return home != "" && home != m.Home
-	})
+	files := changedFilesOf(w, m)
 	if len(files) == 0 {
 		return nil
 	}
-	if err := m.Reread(ctx, w, files...); err != nil {
+	if err := m.Reread(ctx, w, files...); err != nil || !w.Applying { // a recovery restores the files as they were
 		return err
 	}
 	return checkLoads(ctx, w, m, files, func(id string) bool { return w.Declares(userSort, m.User+"/"+id) != nil })
+}
+
+// changedFilesOf returns the unit files that golem has changed since the last Flush, and that a user's systemd reads.
+func changedFilesOf(w *port.World, m *systemd.Manager) []string {
+	return slices.DeleteFunc(slices.Clone(w.Host.UserUnitFiles), func(p string) bool {
+		home, _ := host.UserUnitsHome(p)
+		return home != "" && home != m.Home
+	})
 }

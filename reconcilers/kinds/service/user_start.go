@@ -111,7 +111,7 @@ func startInOrderFor(ctx context.Context, w *port.World, m *systemd.Manager, ids
 // actOnUserUnit starts, restarts or reloads a unit, after a daemon-reload if needed, and verifies that it stays up.
 func actOnUserUnit(ctx context.Context, w *port.World, m *systemd.Manager, verb string, u *systemd.Unit) (err error) {
 	if u.NeedReload || !u.Known() {
-		err = m.Reread(ctx, w)
+		err = m.Reread(ctx, w, changedFilesOf(w, m)...)
 	}
 	if err == nil && u.Active == "failed" {
 		err = m.ResetFailed(ctx, w, u.Name)
@@ -133,7 +133,7 @@ func changeLinks(ctx context.Context, w *port.World, m *systemd.Manager, take, p
 	if err := writeLinks(w, take, put, dirs); err != nil {
 		return err
 	}
-	return m.Reread(ctx, w)
+	return m.Reread(ctx, w, changedFilesOf(w, m)...)
 }
 
 // writeLinks removes links of a user's units and restores others.

@@ -9,7 +9,7 @@
 //   - starting.go waits for the starts that systemd has queued, as during a boot.
 //   - watch.go checks that a unit stays up, and explains a failure with its log, which log.go reads.
 //   - followers.go finds the services that are part of a unit, and waits for their jobs.
-//   - reload.go runs daemon-reload when unit files changed.
+//   - reload.go runs daemon-reload when unit files changed. schedule.go keeps that from starting a rescheduled job.
 //   - links.go reads the links that enable and mask units, and relink.go restores them.
 //   - placeholder.go works around a systemd bug with new aliases. own_files.go writes the files of golem's own units.
 //   - names.go and unitfile.go have the syntax of unit names and unit files.

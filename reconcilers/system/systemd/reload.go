@@ -30,7 +30,7 @@ func RereadFiles(ctx context.Context, w *port.World, units ...*Unit) error {
 }
 
 // Reread runs daemon-reload after golem wrote the given unit files. It restarts an active timer whose file was invalid
-// and is now valid, because systemd schedules a timer only when it starts.
+// and is now valid, because systemd schedules a timer only when it starts. A timer with a new calendar waits for its next time.
 func (m *Manager) Reread(ctx context.Context, w *port.World, changed ...string) error {
 	if m.Offline {
 		return nil
@@ -39,6 +39,11 @@ func (m *Manager) Reread(ctx context.Context, w *port.World, changed ...string) 
 	before, err := m.showActivity(ctx, w.Host, timers)
 	if err != nil {
 		return err
+	}
+	if w.Host.IsUp() {
+		if err := m.holdRescheduledJobs(ctx, w, before); err != nil {
+			return err
+		}
 	}
 	if m == System && w.Host.IsUp() {
 		if err := noteBindings(ctx, w, changed); err != nil {
