@@ -75,6 +75,33 @@ func TestMountConformance(t *testing.T) {
 	})
 }
 
+func TestBoundFileConformance(t *testing.T) {
+	const target = "/srv/jail/conf"
+	laws.Run(t, laws.Subject{
+		Type: MountType(), Sweepers: []*port.ResourceType{file.Type()}, Lose: []string{"umount", target}, InMemory: true,
+		ToolState: []string{target}, // the simulated kernel swaps this file for a hard link
+		Drift: func(b *laws.Bench) string {
+			b.RunByHand("umount", target)
+			return ""
+		},
+		Samples: map[string]func(t *rapid.T) scrolls.Attrs{
+			"mount": func(t *rapid.T) scrolls.Attrs {
+				return scrolls.Attrs{"target": target, "source": "/etc/conf", "options": rapid.SampledFrom([]string{"bind", "bind,nodev"}).Draw(t, "options")}
+			},
+		},
+		Host: func(b *laws.Bench) func() string {
+			write(b, "/etc/fstab", "")
+			write(b, "/etc/conf", "source\n")
+			write(b, fake.MountInfo, "1 0 8:1 / / rw,relatime shared:1 - ext4 /dev/sda1 rw\n")
+			if rapid.Bool().Draw(b.T, "target") {
+				write(b, target, rapid.SampledFrom([]string{"", "hidden\n"}).Draw(b.T, "content"))
+			}
+			laws.Programs(b.World.Host, kernel(b))
+			return func() string { return print(b, fake.MountInfo) }
+		},
+	})
+}
+
 func TestInvalidMountArgumentsAreRejected(t *testing.T) {
 	for _, a := range []scrolls.Attrs{
 		{"target": "/x", "source": "/dev/sdb", "type": "swap"},

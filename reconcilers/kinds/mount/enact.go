@@ -59,12 +59,10 @@ func (mounts) Enact(ctx context.Context, w *port.World, store port.Store, c sing
 		}
 	}
 	switch {
-	case !c.To.is() && c.Undo:
-		return b.RemoveMade(place.MadeBy(c.Step))
 	case !c.To.is():
-		return nil
+		return restoreMountPoint(b, c)
 	case !held:
-		if now, err = e.mount(want); err != nil || !now.is() {
+		if now, err = e.mount(want, c.To); err != nil || !now.is() {
 			return err
 		}
 	}
@@ -129,8 +127,8 @@ func changedValues(old, now []string, c single.Change[Mount]) []string {
 }
 
 // mount mounts a file system, and returns its entry in the kernel's mount table.
-func (e *mounter) mount(want spec) (Mount, error) {
-	if _, err := e.batch.MakeAround(inside(e.target)); err != nil {
+func (e *mounter) mount(want spec, to Mount) (Mount, error) {
+	if err := makeMountPoint(e.batch, e.target, to); err != nil {
 		return Mount{}, err
 	}
 	if err := e.run("mount", "-t", want.typ, "-o", want.options, "--", want.source, e.target); err != nil {
@@ -148,6 +146,9 @@ func (e *mounter) unmount(mounted spec) error {
 	all, err := table(e.w)
 	if err != nil {
 		return err
+	}
+	if isOnFile(e.w, e.target, all[e.target]) { // a program keeps its open file, as it does if a file is replaced
+		return e.run("umount", "--lazy", e.target)
 	}
 	if copies, others := submounts(e.w, all, e.target, mounted); len(copies) == 0 || len(others) > 0 {
 		return e.run("umount", e.target)

@@ -7,7 +7,6 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/replace"
 	"golem/reconcilers/kinds/file"
-	"golem/reconcilers/kit/place"
 	"golem/reconcilers/kit/single"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -29,16 +28,15 @@ func wantAtBoot(w *port.World, v single.View[Mount], t single.Target[Mount]) (si
 	return t, err
 }
 
-// isOnlyMountPoint reports whether a state is that of wantAtBoot: the directory exists, and nothing is mounted yet.
+// isOnlyMountPoint reports whether a state is that of wantAtBoot: the mount point exists, and nothing is mounted yet.
 func isOnlyMountPoint(m Mount) bool { return m.Source != "" && !m.is() }
 
 // enactMountPoint creates a mount point, or undoes that.
 func enactMountPoint(b *replace.Batch, c single.Change[Mount]) error {
-	if c.Undo {
-		return b.RemoveMade(place.MadeBy(c.Step))
+	if c.Undo || !isOnlyMountPoint(c.To) {
+		return restoreMountPoint(b, c)
 	}
-	_, err := b.MakeAround(inside(c.Resource))
-	return err
+	return makeMountPoint(b, c.Resource, c.To)
 }
 
 // wasMountedAtBoot reports whether golem recorded a mount before a boot that has mounted it since.

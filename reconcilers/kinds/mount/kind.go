@@ -5,6 +5,7 @@
 //
 //   - kind.go declares, reads and validates the arguments of mount.
 //   - mount.go plans a mount, settle.go checks it against the changes planned before it, and enact.go applies it.
+//   - file_bind.go has the parts that differ for a bind mount of a file.
 //   - table.go reads the kernel's mount table. busy.go finds a mount's users, and memory.go the files that an unmount loses.
 //   - options.go compares options by their meaning, and remount.go changes them.
 //   - reboot.go undoes a mount that the boot made after a power cut during a run.
@@ -36,7 +37,7 @@ var MountKind = port.Kind{
 			"scroll, golem unmounts the file system, and restores the line and the directory. A file system that was mounted " +
 			"before golem stays mounted. So does one that a program still uses.",
 		Attrs: []scrolls.Attr{
-			{Name: "target", Type: cty.String, Doc: "The absolute path of the directory to mount it on. Defaults to the label."},
+			{Name: "target", Type: cty.String, Doc: "The absolute path of the directory to mount it on, or of the file for a bound file. Defaults to the label."},
 			{
 				Name: "source", Type: cty.String, Exposed: scrolls.InArguments, Required: true,
 				Doc: "What to mount, as in `/etc/fstab`: a device, `LABEL=data`, `UUID=…`, `server:/export`, or `tmpfs`.",

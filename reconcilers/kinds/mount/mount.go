@@ -40,13 +40,15 @@ func (mounts) Name(g *scrolls.Glyph) string { return mountArgumentsOf(g.Attrs).t
 
 func (mounts) Look(_ context.Context, w *port.World, target string) (Mount, error) {
 	if !w.Host.IsUp() {
-		return Mount{}, nil
+		return Mount{OnFile: isOnFile(w, target, Mount{})}, nil
 	}
 	all, err := table(w)
 	if m := all[target]; m.Type == "autofs" && m.Source == "systemd-1" {
 		return Mount{onDemand: true}, err
 	}
-	return all[target].withExtDefaults(w), err
+	m := all[target].withExtDefaults(w)
+	m.OnFile = isOnFile(w, target, m)
+	return m, err
 }
 
 // Compared returns the fields that decide whether two mounts are equal: those that the kernel reports.
@@ -96,23 +98,26 @@ func (mounts) Undeclare(_ context.Context, w *port.World, v single.View[Mount]) 
 	switch {
 	case v.Now.onDemand:
 		return leave("not mounted now; systemd watches the directory until the next boot")
+	case !v.Now.is() && hasMadeFile(w, v):
+		return single.Target[Mount]{Effect: port.EffectDelete, Reason: "not mounted; its empty file is removed", SawBeyond: true}, nil
 	case !w.Host.IsUp():
 		return leave("not mounted at boot any more")
 	case !v.Now.is():
 		return leave("not mounted any more")
 	case layer != nil && !layer.Changed && !isMountedByOwnLine(w, v):
 		return leave("it was mounted before golem; left as it is")
-	case !v.Now.holds(w, v.Resource, specOf(v.Glyph)):
+	case !v.Now.comesFrom(w, v.Resource, specOf(v.Glyph)):
 		return leave(host.Quoted(v.Now.Source) + " is mounted there now, and golem did not do it; left as it is")
 	case isFound(w, v):
 		return restoreOptions(v), nil
 	case v.Found.is():
 		t := single.Target[Mount]{To: v.Found, Effect: port.EffectRestore, RunsPrograms: true, SawBeyond: true}
+		t.To.OnFile = v.Now.OnFile
 		t.To.Root = "" // force a new mount, even if the loop device has the same name
 		t.Reason = host.Quoted(v.Found.spec().source) + " is mounted there again"
 		return t, nil
 	}
-	return single.Target[Mount]{Effect: port.EffectDelete, Reason: "unmounted", RunsPrograms: true, SawBeyond: true}, nil
+	return single.Target[Mount]{To: Mount{OnFile: v.Found.OnFile}, Effect: port.EffectDelete, Reason: "unmounted", RunsPrograms: true, SawBeyond: true}, nil
 }
 
 // Adopt returns the attributes that declare the existing mount on a directory.

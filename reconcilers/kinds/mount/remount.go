@@ -138,7 +138,7 @@ func optionsAtBoot(w *port.World, table, target string) []string {
 // restoreOptions plans a remount with the old options, for a mount that existed before golem.
 func restoreOptions(v single.View[Mount]) single.Target[Mount] {
 	t := single.Target[Mount]{To: v.Found, Effect: port.EffectRestore, RunsPrograms: true}
-	t.To.Source, t.To.Type, t.To.Root = v.Now.Source, v.Now.Type, v.Now.Root
+	t.To.Source, t.To.Type, t.To.Root, t.To.OnFile = v.Now.Source, v.Now.Type, v.Now.Root, v.Now.OnFile
 	have, _ := v.Now.settings()
 	old, _ := t.To.settings()
 	declared, _ := specOf(v.Glyph).settings(v.Now.Type)

@@ -22,13 +22,15 @@ import (
 func (mounts) Settle(ctx context.Context, w *port.World, v single.View[Mount], t single.Target[Mount], _ *single.Target[Mount]) (single.Target[Mount], error) {
 	defer w.Dirs.Close() // open directories would keep the file system in use
 	isUnchanged := t.To == v.Now || t.To.sameAs(v.Now)
-	if t.Forget || isUnchanged || isOnlyMountPoint(t.To) {
+	if t.Forget || isUnchanged {
 		return t, nil
 	}
 	var err error
 	if len(v.Set) > 0 {
-		t, err = settleMount(w, v, t)
-	} else {
+		if t, err = settleFile(w, v, t); err == nil && t.To.is() {
+			t, err = settleMount(w, v, t)
+		}
+	} else if !v.Now.OnFile { // no program keeps golem from unmounting a file
 		t, err = settleUnmount(w, v, t)
 	}
 	unmountsOld := !t.Forget && v.Old != nil && v.Now.is()
@@ -67,7 +69,7 @@ func refusal(attr, summary, format string, args ...any) error {
 // settleMount refuses a new mount that would fail, hide files, or replace a mount that somebody else made.
 func settleMount(w *port.World, v single.View[Mount], t single.Target[Mount]) (single.Target[Mount], error) {
 	want := specOf(v.Glyph)
-	if err := checkTarget(w, v); err != nil {
+	if err := checkTarget(w, v, t.To); err != nil {
 		return t, err
 	}
 	if key := directoryAbove(w, v); key != "" && v.First() {
@@ -89,8 +91,8 @@ func settleMount(w *port.World, v single.View[Mount], t single.Target[Mount]) (s
 // mayMakeDevice reports whether an earlier planned change runs programs that may create a missing device or file.
 func mayMakeDevice(earlier *port.Turn) bool { return earlier.RunsPrograms && len(earlier.Set) > 0 }
 
-// checkTarget refuses a directory on which golem cannot mount anything at this point of the run.
-func checkTarget(w *port.World, v single.View[Mount]) error {
+// checkTarget refuses a target on which golem cannot make the mount to at this point of the run.
+func checkTarget(w *port.World, v single.View[Mount], to Mount) error {
 	target := host.Quoted(v.Resource)
 	at, err := w.Resolve(v.Resource, true)
 	if err != nil {
@@ -100,10 +102,15 @@ func checkTarget(w *port.World, v single.View[Mount]) error {
 		return refusal("target", "Mount point is behind a symbolic link", "%s leads to %s, through a link. Write that", target, host.Quoted(at.Real))
 	}
 	if v.Now.is() {
-		if v.Old == nil || !v.Now.holds(w, v.Resource, specOf(v.Old)) {
+		if v.Old == nil || !v.Now.comesFrom(w, v.Resource, specOf(v.Old)) {
 			return refusal("target", "Mount point is already in use", "%s has %s (%s) mounted on it, and golem did not do that. Unmount it first",
 				target, host.Quoted(v.Now.Source), v.Now.Type)
 		}
+	}
+	if to.OnFile {
+		return checkFileTarget(w, v)
+	}
+	if v.Now.is() && !v.Now.OnFile {
 		by, process, err := users(w, v.Resource, specOf(v.Old))
 		if err == nil && by != "" && !(process && mayStillChange(w)) {
 			return refusal("source", "Mount is in use", "%s has to be unmounted first, and %s", target, by)
@@ -170,7 +177,12 @@ func hidden(w *port.World, target string) (string, error) {
 func (mounts) Prepare(ctx context.Context, w *port.World, t *port.Turn, c single.Change[Mount]) error {
 	if c.From.is() && !c.To.is() && !w.Applying {
 		uses.Warn(t, "The mount", uses.OfPaths(w, []string{c.Resource}, uses.Going{}))
-		return planBare(w, c.Resource)
+		if !c.From.OnFile {
+			return planBare(w, c.Resource)
+		}
+	}
+	if c.From.OnFile && !c.To.OnFile && !w.Applying {
+		w.SetPlanned(c.Resource, host.Nothing())
 	}
 	needsDir := c.To.is() || isOnlyMountPoint(c.To)
 	if !needsDir || c.From.is() {
@@ -182,6 +194,9 @@ func (mounts) Prepare(ctx context.Context, w *port.World, t *port.Turn, c single
 		}
 	}
 	t.Replacement = &replace.Replacement{Path: inside(c.Resource), From: host.Nothing(), To: host.FileNode(nil)}
+	if c.To.OnFile {
+		t.Replacement.Path = c.Resource
+	}
 	defer func() { t.Replacement = nil }()
 	return place.FindParentsBelowLinks(w, t)
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // A Mount is an entry of the kernel's mount table; the zero value means that nothing is mounted. The journal stores it.
-// A planned mount has only the first three fields, with the declared values.
+// A planned mount has only OnFile and the first three fields, with the declared values.
 type Mount struct {
 	Source  string `json:"source,omitempty"`
 	Type    string `json:"type,omitempty"`
@@ -28,6 +28,9 @@ type Mount struct {
 	// golem needs both to restore the mount, and the kernel's table has neither.
 	Named string `json:"named,omitempty"`
 	Bind  string `json:"bind,omitempty"`
+
+	// OnFile is true if the mount point is a file, whether or not anything is mounted on it.
+	OnFile bool `json:"on_file,omitempty"`
 
 	onDemand bool // nothing is mounted, but systemd mounts the line of /etc/fstab at the first use of the directory
 }

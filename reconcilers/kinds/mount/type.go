@@ -6,7 +6,11 @@ import (
 )
 
 // MountType returns the resource type of the kind mount.
-func MountType() *port.ResourceType { return MountReconciler.Type() }
+func MountType() *port.ResourceType {
+	t := MountReconciler.Type()
+	t.Flush = rebindFiles
+	return t
+}
 
 // Hooks implements single.Resource.
 func (m mounts) Hooks() single.Hooks[Mount] {

@@ -35,7 +35,7 @@ func (k Kernel) Run(argv ...string) (a Answer, ok bool) {
 			if rest == table {
 				return table, errors.New("umount: " + last + ": not mounted.")
 			}
-			return rest, nil
+			return rest, k.unbindFile(last)
 		}), true
 	case "mkswap":
 		if len(argv) > 2 { // as on Debian 11
@@ -93,9 +93,33 @@ func (k Kernel) mount(argv []string, target string) Answer {
 	if at := slices.Index(argv, "-o"); at >= 0 && strings.Contains(argv[at+1], "nodev") {
 		shown = "rw,nodev,relatime"
 	}
+	if source, err := os.Stat(k.Root + argv[len(argv)-2]); err == nil && source.Mode().IsRegular() && slices.Contains(argv, "none") {
+		return k.bindFile(argv[len(argv)-2], target, shown)
+	}
 	return k.change(MountInfo, func(table string) (string, error) {
 		return without(table, target) + fmt.Sprintf("2 1 0:9 / %s %s - tmpfs tmpfs rw,size=4k\n", target, shown), nil
 	})
+}
+
+// hiddenFile returns the place of a file while another is bound on it.
+func (k Kernel) hiddenFile(target string) string {
+	return k.Root + "/proc/hidden" + strings.ReplaceAll(target, "/", "-")
+}
+
+// bindFile simulates a bind mount of a file with a hard link.
+func (k Kernel) bindFile(source, target, options string) Answer {
+	return k.change(MountInfo, func(table string) (string, error) {
+		err := errors.Join(os.Rename(k.Root+target, k.hiddenFile(target)), os.Link(k.Root+source, k.Root+target))
+		return table + fmt.Sprintf("2 1 8:1 %s %s %s - ext4 /dev/sda1 rw\n", source, target, options), err
+	})
+}
+
+// unbindFile brings back the file that bindFile has hidden, if any.
+func (k Kernel) unbindFile(target string) error {
+	if err := os.Rename(k.hiddenFile(target), k.Root+target); !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	return nil
 }
 
 // without returns a mount table without the mounts on target.
