@@ -7,8 +7,8 @@ import (
 	"crypto/sha512"
 	"encoding/base64"
 	"encoding/hex"
-	"errors"
 	"fmt"
+	"unicode/utf8"
 
 	"github.com/bmatcuk/doublestar/v4"
 	"github.com/zclconf/go-cty/cty"
@@ -22,14 +22,14 @@ import (
 // current module's directory, and the contents become part of the scroll's digest.
 func (e *evaluator) functions() map[string]function.Function {
 	all := funcs.Pure()
-	fileFunc := func(encode func([]byte) (string, error)) function.Function {
+	fileFunc := func(encode func(name string, data []byte) (string, error)) function.Function {
 		return funcs.WithReturnType(cty.String, funcs.StringParams("path"), func(args []cty.Value) (cty.Value, error) {
 			name := args[0].AsString()
 			data, marks, err := e.readFile(name)
 			if err != nil {
 				return cty.NilVal, function.NewArgError(0, err)
 			}
-			out, err := encode(data)
+			out, err := encode(name, data)
 			if err != nil {
 				return cty.NilVal, function.NewArgErrorf(0, "cannot use %q: %w", name, err)
 			}
@@ -43,7 +43,7 @@ func (e *evaluator) functions() map[string]function.Function {
 		})
 	}
 	all["file"] = fileFunc(utf8Text)
-	all["filebase64"] = fileFunc(func(data []byte) (string, error) { return base64.StdEncoding.EncodeToString(data), nil })
+	all["filebase64"] = fileFunc(func(_ string, data []byte) (string, error) { return base64.StdEncoding.EncodeToString(data), nil })
 	all["filemd5"] = sum(func(d []byte) []byte { s := md5.Sum(d); return s[:] }, hex.EncodeToString)
 	all["filesha1"] = sum(func(d []byte) []byte { s := sha1.Sum(d); return s[:] }, hex.EncodeToString)
 	all["filesha256"] = sum(func(d []byte) []byte { s := sha256.Sum256(d); return s[:] }, hex.EncodeToString)
@@ -57,13 +57,18 @@ func (e *evaluator) functions() map[string]function.Function {
 }
 
 // utf8Text decodes a file's contents to a string. It rejects text that HCL's Unicode normalization would alter.
-func utf8Text(data []byte) (string, error) {
+func utf8Text(name string, data []byte) (string, error) {
+	encoding := "UTF-8"
+	if !utf8.Valid(data) {
+		encoding = "UTF-16"
+	}
 	data, err := Decoded(data)
 	if err != nil {
 		return "", fmt.Errorf("%w, or use filebase64 or a file's source argument, which take any bytes", err)
 	}
 	if !norm.NFC.IsNormal(data) {
-		return "", errors.New("it is not in Unicode's normal form C, so that HCL would change its bytes; use filebase64, or a file's source argument, which takes any bytes")
+		return "", fmt.Errorf("it is not in Unicode's normal form C: HCL would join its letters and their accents. "+
+			"To read it so, write textdecodebase64(filebase64(%q), %q). A file's source argument keeps any bytes", name, encoding)
 	}
 	return string(data), nil
 }

@@ -23,7 +23,7 @@ func (e *evaluator) templateFuncs(all map[string]function.Function) (file, text 
 		if err != nil {
 			return cty.NilVal, function.NewArgError(0, err)
 		}
-		text, err := utf8Text(data)
+		text, err := utf8Text(name, data)
 		if err != nil {
 			return cty.NilVal, function.NewArgErrorf(0, "cannot use %q: %w", name, err)
 		}
