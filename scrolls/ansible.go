@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
+
 	"golem/internal/pattern"
 )
 
@@ -23,8 +24,9 @@ type ansibleGroup struct {
 	HostVars map[string]map[string]any `json:"hostvars"`
 }
 
-// AnsibleInventory builds an inventory from the output of ansible-inventory --list for path.
-func AnsibleInventory(path string, list []byte) (*Inventory, error) {
+// AnsibleInventory builds an inventory from the output of ansible-inventory --list for path. The map defaults has the
+// settings of ansible.cfg, by the names of the variables that override them, without "ansible_".
+func AnsibleInventory(path string, list []byte, defaults map[string]string) (*Inventory, error) {
 	var groups map[string]ansibleGroup
 	dec := json.NewDecoder(bytes.NewReader(list))
 	dec.UseNumber()
@@ -33,7 +35,7 @@ func AnsibleInventory(path string, list []byte) (*Inventory, error) {
 	}
 	vars := groups["_meta"].HostVars
 	delete(groups, "_meta")
-	inv := &Inventory{Path: path, Digest: fmt.Sprintf("%x", sha256.Sum256(list))}
+	inv := &Inventory{Path: path, Digest: fmt.Sprintf("%x", sha256.Sum256(fmt.Append(slices.Clip(list), defaults))), spellings: ansibleSpellings{}}
 	members, seen := map[string]*Member{}, map[string]bool{}
 	var walk func(group string, above []string)
 	walk = func(group string, above []string) {
@@ -47,7 +49,7 @@ func AnsibleInventory(path string, list []byte) (*Inventory, error) {
 		for _, host := range groups[group].Hosts {
 			name := fmt.Sprint(ansibleValue(host))
 			if members[name] == nil {
-				members[name] = ansibleMember(path, name, vars[name])
+				members[name] = inv.ansibleMember(name, vars[name], defaults)
 				inv.Hosts = append(inv.Hosts, members[name])
 			}
 			m := members[name]
@@ -70,15 +72,16 @@ func AnsibleInventory(path string, list []byte) (*Inventory, error) {
 
 // ansibleMember builds a host from its Ansible variables. Scrolls do not get the ansible_* variables, which may hold
 // passwords.
-func ansibleMember(path, hostName string, vars map[string]any) *Member {
-	values := ansibleVariables(path, vars) // must come first: setting strips the __ansible_unsafe wrappers from vars
+func (inv *Inventory) ansibleMember(hostName string, vars map[string]any, defaults map[string]string) *Member {
+	values := inv.ansibleVariables(vars) // must come first: setting strips the __ansible_unsafe wrappers from vars
+	// setting takes the names of one setting. As in Ansible, a later name overrides an earlier one, and any overrides ansible.cfg.
 	setting := func(names ...string) string {
-		for _, name := range names {
+		for _, name := range slices.Backward(names) {
 			if value := vars["ansible_"+name]; value != nil {
 				return expandNames(fmt.Sprint(ansibleValue(value)), hostName, vars, maxExpansions)
 			}
 		}
-		return ""
+		return expandNames(defaults[names[0]], hostName, vars, maxExpansions)
 	}
 	// optional is like setting, but returns "" for a Jinja template that golem cannot expand, so that the user's ssh
 	// configuration applies instead.
@@ -89,10 +92,15 @@ func ansibleMember(path, hostName string, vars map[string]any) *Member {
 		return ""
 	}
 	host, user, port := cmp.Or(setting("host", "ssh_host"), hostName), setting("user", "ssh_user"), setting("port", "ssh_port")
-	m := &Member{Name: hostName, Address: host, Sudo: slices.Contains([]string{"true", "yes", "on", "y", "t", "1"}, strings.ToLower(setting("become")))}
+	m := &Member{Name: hostName, Address: host, Sudo: ansibleBools[strings.ToLower(setting("become"))]}
 	m.Unsupported, m.IsLocal = unsupportedConnection(setting, m.Sudo)
+	if m.Unsupported != "" {
+		if inConfig, _ := unsupportedConnection(func(names ...string) string { return defaults[names[0]] }, m.Sudo); inConfig == m.Unsupported {
+			m.Unsupported += "; ansible.cfg sets that"
+		}
+	}
 	m.HasBecomePassword = setting("become_password", "become_pass", "sudo_pass") != ""
-	m.KeyFile = optional("ssh_private_key_file", "private_key_file")
+	m.KeyFile = optional("private_key_file", "ssh_private_key_file")
 	m.SSHOptions = strings.TrimSpace(optional("ssh_common_args") + " " + optional("ssh_extra_args"))
 	switch {
 	case port != "":
@@ -111,7 +119,7 @@ func ansibleMember(path, hostName string, vars map[string]any) *Member {
 }
 
 // ansibleVariables converts a host's variables to inputs for a scroll.
-func ansibleVariables(path string, vars map[string]any) map[string]*variableInput {
+func (inv *Inventory) ansibleVariables(vars map[string]any) map[string]*variableInput {
 	values := map[string]*variableInput{}
 	for name, value := range vars {
 		if strings.HasPrefix(name, "ansible_") {
@@ -119,7 +127,7 @@ func ansibleVariables(path string, vars map[string]any) map[string]*variableInpu
 		}
 		isTemplate := hasTemplate(value)
 		value = ansibleValue(value)
-		values[name] = &variableInput{value: toCty(value), source: path}
+		values[name] = &variableInput{value: toCty(value), source: inv.Path, spellings: inv.spellings}
 		if !AllTexts(value, func(text string) bool { return text != "__ansible_vault" }) {
 			values[name].whyUnusable = "ansible-vault encrypted it. Give it with --var-file instead, which takes a pipe and files that age encrypted."
 		} else if isTemplate {

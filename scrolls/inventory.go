@@ -28,9 +28,11 @@ type Inventory struct {
 	Hosts  []*Member // in the order written
 	Groups []string  // sorted names of the groups that are declared or have a host
 
-	file  *hcl.File // nil for an Ansible inventory
-	once  sync.Once
-	value cty.Value
+	file *hcl.File // nil for an Ansible inventory
+	// spellings is set for an Ansible inventory.
+	spellings ansibleSpellings
+	once      sync.Once
+	value     cty.Value
 	// derivedCache caches derivedValues by their cacheKey.
 	derivedCache  sync.Map
 	lastDerivedID atomic.Int64
@@ -93,7 +95,7 @@ func (m *Member) values() map[string]cty.Value {
 	for _, source := range m.vars {
 		for name, g := range source.values {
 			if g.whyUnusable == "" {
-				all[name] = g.value
+				all[name] = g.asWritten(name)
 			}
 		}
 	}

@@ -18,6 +18,8 @@ type VariableValue struct {
 	// Source is the inventory's block that sets the value, like "group web", or else a flag, an environment variable, or
 	// "default". It is empty for a file of variables. File is the path of the file that has the value, if any.
 	Source, File string
+	// WhyOmitted is the reason why no scroll can use the value, or "". JSON is nil then.
+	WhyOmitted string
 }
 
 // ListVariables returns the variables that o.Member gets from the inventory, and those of the scroll at path that have a
@@ -103,19 +105,22 @@ func (l *variableLister) readUnlessLocked(file string) []byte {
 	return src
 }
 
-// describe returns false for a variable without a value that a scroll could use. g is nil if nothing sets the variable.
+// describe returns false for a variable without a value. g is nil if nothing sets the variable.
 func (l *variableLister) describe(v *variable, g *variableInput) (listed VariableValue, ok bool) {
 	listed.Name = v.name
 	var value cty.Value
 	hasDefault := v.block != nil && v.block.Body.Attributes["default"] != nil
 	switch {
-	case g == nil && !hasDefault, g != nil && g.whyUnusable != "":
+	case g == nil && !hasDefault:
 		return listed, false
+	case g != nil && g.whyUnusable != "":
+		listed.File, listed.WhyOmitted = g.source, g.whyUnusable
+		return listed, true
 	case g == nil:
 		listed.Source, listed.File = "default", v.block.DefRange().Filename
 		value, _ = v.block.Body.Attributes["default"].Expr.Value(nil)
 	case g.value != cty.NilVal:
-		value, listed.Source, listed.File = g.value, l.inventoryBlockOf(g), g.source
+		value, listed.Source, listed.File = g.asWritten(v.name), l.inventoryBlockOf(g), g.source
 	case g.expr != nil:
 		listed.File = g.source
 		value, _ = g.expr.Value(nil)

@@ -25,7 +25,8 @@ type variableInput struct {
 	source string    // the source for messages: "--var", or a file name
 	// whyUnusable is the reason why an inventory's value cannot be used, or "".
 	whyUnusable string
-	isShared    bool // the value is from an HCL inventory, so other scrolls get it, too
+	spellings   ansibleSpellings // set if the value is from an Ansible inventory
+	isShared    bool             // the value is from an HCL inventory, so other scrolls get it, too
 }
 
 // evalConstant evaluates a variable's default, or its value in a file. References and functions are not allowed.

@@ -242,6 +242,8 @@ func (v *variable) describeMismatch(value cty.Value, g *variableInput, err error
 	switch {
 	case v.secret || value.ContainsMarked():
 		return ": its sensitive value is not of that type"
+	case g != nil && g.spellings != nil:
+		return g.describeAnsibleMismatch(v, value, err)
 	case g != nil && g.expr == nil && g.value == cty.NilVal && v.isLiteral:
 		return fmt.Sprintf("; %s, from %s, is given", quoteBriefly(g.text), g.source)
 	case !complex(v.typ) || !complex(value.Type()):
@@ -260,6 +262,9 @@ func (r *variableReader) inputOrDefault(v *variable, g *variableInput) (value ct
 	case g != nil && g.whyUnusable != "":
 		r.log.fail("Variable cannot be read", fmt.Sprintf("The value of %q, from %s: %s", v.name, g.source, g.whyUnusable), place)
 		return value, place, false
+	case g != nil && g.spellings != nil:
+		value, ok = r.ansibleInput(v, g)
+		return value, place, ok
 	case g != nil && g.value != cty.NilVal && g.expr == nil:
 		return g.value, place, true
 	case g != nil && g.value != cty.NilVal:

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/mattn/go-shellwords"
@@ -42,7 +43,12 @@ func ReadInventory(ctx context.Context, path string) (*scrolls.Inventory, error)
 			Argv: []string{"ansible-inventory", "--inventory=" + path, "--list"}, Env: env, OwnLocale: true, Timeout: inventoryTimeout,
 		})
 	}
+	var reading sync.WaitGroup
+	var defaults map[string]string
+	var configErr error
+	reading.Go(func() { defaults, configErr = readAnsibleConfig(ctx, env) })
 	out, err := list(slices.Concat(env, verboseAnsibleEnv))
+	reading.Wait()
 	if errors.As(err, new(*exec.ExitError)) { // run again, to get the error without the verbose log's stack traces
 		if quiet, quietErr := list(env); quietErr != nil {
 			out, err = quiet, quietErr
@@ -50,8 +56,13 @@ func ReadInventory(ctx context.Context, path string) (*scrolls.Inventory, error)
 	}
 	message := lastLines(string(out.Stderr))
 	switch {
+	case err == nil && configErr != nil:
+		return nil, configErr
 	case err == nil:
-		inv, err := scrolls.AnsibleInventory(path, out.Stdout)
+		inv, err := scrolls.AnsibleInventory(path, out.Stdout, defaults)
+		if err == nil {
+			err = readSpellings(inv)
+		}
 		if err != nil {
 			return nil, err
 		}

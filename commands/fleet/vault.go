@@ -40,6 +40,7 @@ func markVaultVariables(ctx context.Context, inv *scrolls.Inventory, log string,
 		if err != nil {
 			return fmt.Errorf("read vault %s: %w", file, err)
 		}
+		inv.ReadSpellings(file, out.Stdout)
 		var vars map[string]yaml.Node
 		isUnparsed := yaml.Unmarshal(out.Stdout, &vars) != nil // not an error: Ansible's YAML parser is more lenient
 		inv.MarkSensitive(func(name string) bool { return isUnparsed || vars[name].Kind != 0 })

@@ -49,6 +49,13 @@ type listedHost struct {
 	Vars    []listedVariable `json:"vars,omitzero"`
 	// Encrypted lists the files of variables that golem has no key for.
 	Encrypted []string `json:"encrypted,omitempty"`
+	// Omitted lists the variables of an Ansible inventory that no scroll can use.
+	Omitted []omittedVariable `json:"omitted,omitempty"`
+}
+
+type omittedVariable struct {
+	Name   string `json:"name"`
+	Reason string `json:"reason"`
 }
 
 type listedVariable struct {
@@ -141,6 +148,12 @@ func (h *listedHost) addVariables(paths []string, o scrolls.Options) error {
 	}
 	h.Vars, h.Encrypted = []listedVariable{}, slices.Compact(slices.Sorted(slices.Values(h.Encrypted)))
 	for _, v := range all {
+		if v.WhyOmitted != "" {
+			if omitted := (omittedVariable{v.Name, v.WhyOmitted}); !slices.Contains(h.Omitted, omitted) {
+				h.Omitted = append(h.Omitted, omitted)
+			}
+			continue
+		}
 		listed := listedVariable{Name: v.Name, Value: v.JSON, Sensitive: isSensitive[v.Name], Source: cmp.Or(v.Source, load.ShortPath(v.File))}
 		if v.Source == "default" {
 			listed.Source += " in " + load.ShortPath(v.File)
@@ -181,6 +194,9 @@ func (h *listedHost) printVariables(out *plan.Printer) error {
 		rows = append(rows, []string{plan.Printable(v.Name), plan.Printable(v.Source), plan.Printable(value)})
 	}
 	err := errors.Join(out.Printf("\n%s\n", out.Bold("== "+plan.Printable(h.Host))), out.Table([]string{"VARIABLE", "FROM", "VALUE"}, rows, "No variables."))
+	for _, v := range h.Omitted {
+		err = errors.Join(err, out.Say("%s is omitted: %s", plan.Printable(v.Name), v.Reason))
+	}
 	for _, file := range h.Encrypted {
 		err = errors.Join(err, out.Say("%s is encrypted, and may set further variables or replace these. --identity lists them.", plan.Printable(file)))
 	}

@@ -15,7 +15,7 @@ func TestTheValuesOfAnAnsibleVaultNeverMeetANetwork(t *testing.T) {
 variable "port" {}
 file "/etc/a" { content = "${var.token} ${hosts.web1.vars.db.password} ${var.port}" }`
 	for hasNetwork, want := range map[bool]string{false: "secret secret 80", true: placeholder("token") + " " + placeholder("db") + " 80"} {
-		inventory, err := scrolls.AnsibleInventory("hosts", []byte(list))
+		inventory, err := scrolls.AnsibleInventory("hosts", []byte(list), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
