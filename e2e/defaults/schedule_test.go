@@ -2,6 +2,7 @@ package defaults
 
 import (
 	"fmt"
+	"path"
 	"strings"
 	"testing"
 
@@ -13,9 +14,9 @@ import (
 // timersAt declares a process, a system timer and a user's timer with one schedule. Each job leaves a file in /srv/ran.
 func timersAt(schedule string) string {
 	blocks := fmt.Sprintf("process \"job\" {\n  command  = [\"/bin/touch\", \"/srv/ran/process\"]\n  schedule = %q\n}\n", schedule)
-	for name, dir := range map[string]string{"plain": "/etc/systemd/system/", "anns": "/home/ann/.config/systemd/user/"} {
-		blocks += file(dir+name+".service", "[Service]\nType=oneshot\nExecStart=/bin/touch /srv/ran/"+name+"\n") +
-			file(dir+name+".timer", "[Timer]\nOnCalendar="+schedule+"\nPersistent=true\n[Install]\nWantedBy=timers.target\n")
+	for _, stem := range []string{"/etc/systemd/system/plain", "/home/ann/.config/systemd/user/anns"} {
+		blocks += file(stem+".service", "[Service]\nType=oneshot\nExecStart=/bin/touch /srv/ran/"+path.Base(stem)+"\n") +
+			file(stem+".timer", "[Timer]\nOnCalendar="+schedule+"\nPersistent=true\n[Install]\nWantedBy=timers.target\n")
 	}
 	return blocks + `service "plain.timer" {
   state      = "running"

@@ -88,7 +88,7 @@ func hasMadeFile(w *port.World, v single.View[Mount]) bool {
 
 func isEmptyFile(n host.Node) bool { return n.Type == host.File && n.Size == 0 }
 
-// makeMountPoint creates the missing directory or empty file for the mount to.
+// makeMountPoint creates the missing directory or empty file that a mount needs.
 func makeMountPoint(b *replace.Batch, target string, to Mount) error {
 	if !to.OnFile {
 		_, err := b.MakeAround(inside(target))

@@ -91,7 +91,7 @@ func settleMount(w *port.World, v single.View[Mount], t single.Target[Mount]) (s
 // mayMakeDevice reports whether an earlier planned change runs programs that may create a missing device or file.
 func mayMakeDevice(earlier *port.Turn) bool { return earlier.RunsPrograms && len(earlier.Set) > 0 }
 
-// checkTarget refuses a target on which golem cannot make the mount to at this point of the run.
+// checkTarget refuses a target on which golem cannot make the planned mount at this point of the run.
 func checkTarget(w *port.World, v single.View[Mount], to Mount) error {
 	target := host.Quoted(v.Resource)
 	at, err := w.Resolve(v.Resource, true)
