@@ -32,6 +32,8 @@ type Options struct {
 	Back      *revisions.Back // if set, an earlier revision is applied instead of Scroll
 	Confirm   *Confirm        // if set, the run is rolled back unless somebody confirms it
 	Destroy   bool
+	// ConfirmFor chooses Confirm by the plan, ahead of Approve, if Confirm is nil. It may refuse the plan. It may be nil.
+	ConfirmFor func(*plan.Plan) (*Confirm, error)
 	// Reboots is true if a Rebooter may roll the run back after it has ended.
 	Reboots bool
 	// HasLaterScroll and FollowsChanges place the run among those of a host's several scrolls: another scroll comes next, or an
@@ -49,6 +51,8 @@ type Options struct {
 	Blocked Blocks
 	// Commit returns the scroll's git commit, or "". Only NoRepeat may call it. It may be nil.
 	Commit func() (string, error)
+	// Head is the git commit that is checked out, or "". An unattended run skips that commit if a person has rolled it back.
+	Head string
 	// Approve shows the plan and asks for approval. It is not called for an empty plan.
 	Approve func(*plan.Plan) (bool, error)
 	Tell    func(Event)    // receives each event; may be nil
@@ -226,6 +230,12 @@ func (e *engine) approve(ctx context.Context) error {
 	}
 	if err := errors.Join(e.checkMaxRemoves(), CheckNoReboot(ctx, e.Journal, e.Host)); err != nil {
 		return err
+	}
+	if e.Confirm == nil && e.ConfirmFor != nil {
+		var err error
+		if e.Confirm, err = e.ConfirmFor(e.plan); err != nil {
+			return err
+		}
 	}
 	e.warnOfLastingCommands(ctx)
 	yes, err := e.Approve(e.plan)

@@ -14,6 +14,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/verify/checks"
+	"golem/scrolls"
 	"golem/state"
 )
 
@@ -22,6 +23,8 @@ type Confirm struct {
 	Within  time.Duration // measured from the end of the run
 	Program string        // the path of this binary, which is copied next to the journal
 	Args    []string      // the arguments with which the copied binary rolls the run back
+	// Risky has the glyphs for whose sake golem itself asks for the confirmation. It is nil for --confirm-within.
+	Risky []scrolls.Key
 }
 
 // armRollback installs the systemd units that roll back an unconfirmed --confirm-within run. Call it before the first
@@ -60,14 +63,26 @@ func (e *engine) testRebootCopy(ctx context.Context) error {
 	if program == "" {
 		return nil
 	}
-	pinned, err := e.Journal.Pin(program)
+	if err := testCopy(ctx, e.Journal, e.Host, rebootUnitName(e.Journal.Path()), program); err != nil {
+		return fmt.Errorf("set up the checks after the reboot: %w", err)
+	}
+	return nil
+}
+
+// TestRollbackCopy returns an error unless systemd can run the copy of golem that would roll an unconfirmed run back.
+func TestRollbackCopy(ctx context.Context, j *state.Journal, h *host.Host, program string) error {
+	if j.Pinned() { // an unfinished reboot still needs its copy, which systemd has run
+		return nil
+	}
+	return testCopy(ctx, j, h, rollbackUnitName(j.Path()), program)
+}
+
+func testCopy(ctx context.Context, j *state.Journal, h *host.Host, unit, program string) error {
+	pinned, err := j.Pin(program)
 	if err == nil {
-		err = checks.PrepareCopy(ctx, e.Host, rebootUnitName(e.Journal.Path()), pinned)
+		err = checks.PrepareCopy(ctx, h, unit, pinned)
 	}
-	if err != nil {
-		err = fmt.Errorf("set up the checks after the reboot: %w", err)
-	}
-	return errors.Join(err, e.Journal.Unpin())
+	return errors.Join(err, j.Unpin())
 }
 
 // rollbackUnitName returns the name of the systemd units that roll back an unconfirmed run. Each journal has its own.
@@ -262,7 +277,8 @@ func (e *engine) warnOfLastingCommands(ctx context.Context) {
 	changes = slices.DeleteFunc(changes, func(t *port.Turn) bool { return !t.Acts || t.Step == nil })
 	for _, t := range changes {
 		for _, part := range t.Step.Glyphs {
-			if part.Old != nil || part.New == nil {
+			isHarmless := e.Confirm.Risky != nil && !slices.Contains(e.Confirm.Risky, part.Key)
+			if part.Old != nil || part.New == nil || isHarmless {
 				continue
 			}
 			if why := whyRollbackLeaves(ctx, e.world, part.New, changes); why != "" {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"golem/internal/phrases"
@@ -29,10 +30,13 @@ type Bar struct {
 	isForRestore bool // a restore by hand is the cause, and no rollback
 	isCutOff     bool // the cause is a migration that was cut off, and no rollback
 	awaitsReview bool // the Bar is about no repeat, but comes from leavesToReview
+	isUnasked    bool // the run has no --no-repeat
 	hint         string
-	undone       []*state.Revision // the revisions that were rolled back
+	// byHand has the revisions that a person has rolled back. Without Options.NoRepeat, the Bar holds for their commits.
+	byHand []*state.Revision
+	undone []*state.Revision // the revisions that were rolled back
 	// refusal is the error that fails an unattended run that repeats the change. If it is nil, the Bar takes effect
-	// only with Options.NoRepeat, and skips the repeating leaves instead of failing the run.
+	// only with Options.NoRepeat or for byHand, and skips the repeating leaves instead of failing the run.
 	refusal error
 	// repeatingLeaves returns the leaves of a run that would repeat the change.
 	repeatingLeaves func(*planner) ([]string, error)
@@ -62,7 +66,7 @@ func (pl *planner) repeatBlocks() (blocks []Bar, err error) {
 	switch {
 	case pl.Again, pl.Destroy, pl.Scroll == nil, pl.Back != nil, pl.plan.Empty(), pl.plan.Pending != nil:
 		return nil, nil
-	case pl.NoRepeat, pl.Unattended && pl.plan.Upgrade != nil:
+	case pl.NoRepeat, pl.Unattended && (pl.plan.Upgrade != nil || pl.Head != ""):
 		all, err = pl.Journal.Revisions(pl.Lineage)
 	case pl.Unattended && pl.Run.Digest != "":
 		all, err = pl.Journal.RevisionsOf(pl.Lineage, pl.Run.Digest)
@@ -78,7 +82,25 @@ func (pl *planner) repeatBlocks() (blocks []Bar, err error) {
 		held, err = backup.HeldMigrations(pl.Host)
 		blocks = append(blocks, blockHeldMigrations(pl.Lineage, all, held)...)
 	}
-	return slices.DeleteFunc(blocks, func(b Bar) bool { return b.refusal == nil && !pl.NoRepeat }), err
+	return pl.blocksInForce(blocks), err
+}
+
+// blocksInForce returns all blocks with Options.NoRepeat. Otherwise it returns the refusals, and the blocks of Options.Head.
+func (pl *planner) blocksInForce(blocks []Bar) (inForce []Bar) {
+	isOfHead := func(rev *state.Revision) bool {
+		return pl.Head != "" && strings.TrimSuffix(rev.Run.Checkout.Commit, "-dirty") == pl.Head
+	}
+	for _, b := range blocks {
+		switch {
+		case pl.NoRepeat || b.refusal != nil:
+			inForce = append(inForce, b)
+		case slices.ContainsFunc(b.byHand, isOfHead):
+			b.Reason = fmt.Sprintf("somebody rolled this version back (commit %s, %s@%d), so an unattended run does not bring it back",
+				plan.ShortCommit(pl.Head), b.Lineage, b.Revision)
+			inForce = append(inForce, b)
+		}
+	}
+	return inForce
 }
 
 // preventRepeats refuses the run, or removes leaves from its plan, if it would repeat a change that was rolled back.
@@ -107,7 +129,14 @@ func (pl *planner) preventRepeats(ctx context.Context) error {
 	if len(blocked) == 0 {
 		return nil
 	}
-	return pl.excludeLeaves(ctx, blocked)
+	err = pl.excludeLeaves(ctx, blocked)
+	for leaf, cause := range pl.excluded {
+		if bar, ok := errors.AsType[Bar](cause); ok {
+			bar.isUnasked = !pl.NoRepeat
+			pl.excluded[leaf] = bar
+		}
+	}
+	return err
 }
 
 // Blocks maps each leaf that --no-repeat skips on one host to the reason, so that a rollout can skip the same leaves on
@@ -123,9 +152,9 @@ func (b Blocks) CoversScroll() bool { return b[allLeaves] != "" }
 // CoverScroll blocks all leaves.
 func (b Blocks) CoverScroll(reason string) { b[allLeaves] = reason }
 
-// FindBlocks returns the Blocks that a run of the plan would report. It only reads the journal. The scroll's commit
+// FindBlocks returns the Blocks that an unattended run of the plan would report. It only reads the journal. The scroll's commit
 // is taken from p.Checkout.
-func FindBlocks(j *state.Reader, scroll *scrolls.Scroll, p *plan.Plan, now time.Time) (Blocks, error) {
+func FindBlocks(j *state.Reader, scroll *scrolls.Scroll, p *plan.Plan, noRepeat bool, now time.Time) (Blocks, error) {
 	all, err := j.Revisions(scroll.Name)
 	if err != nil {
 		return nil, err
@@ -136,7 +165,8 @@ func FindBlocks(j *state.Reader, scroll *scrolls.Scroll, p *plan.Plan, now time.
 	}
 	pl := &planner{Options: Options{Scroll: scroll, Run: state.Run{Digest: scroll.Digest}}, planResult: planResult{plan: p}, report: &Report{}}
 	pl.Commit = func() (string, error) { return p.Checkout.Commit, nil }
-	if _, err := pl.matchBlocks(blocks); err != nil && !errors.As(err, new(*ReturnedError)) {
+	pl.NoRepeat, pl.Head = noRepeat, strings.TrimSuffix(p.Checkout.Commit, "-dirty")
+	if _, err := pl.matchBlocks(pl.blocksInForce(blocks)); err != nil && !errors.As(err, new(*ReturnedError)) {
 		return nil, err
 	}
 	return pl.report.Blocks, nil
@@ -155,7 +185,7 @@ func (pl *planner) matchBlocks(blocks []Bar) (map[string]error, error) {
 		if len(leaves) == 0 {
 			continue
 		}
-		if block.refusal != nil || slices.ContainsFunc(block.undone, isThisVersion) {
+		if (block.refusal != nil && pl.NoRepeat) || slices.ContainsFunc(block.undone, isThisVersion) {
 			reasons[allLeaves] = block.Reason
 		}
 		if block.refusal != nil {
@@ -244,7 +274,11 @@ func (pl *planner) planWithout(ctx context.Context, leaves []string) error {
 		return awaitsReview(pl.excluded[leaf]) || isCutOff(pl.excluded[leaf])
 	})
 	if len(repeats) > 0 {
-		pl.plan.Notes = append(pl.plan.Notes, "--no-repeat leaves out "+phrases.AndList(repeats)+", because of "+causeOfBlocks(pl.excluded)+".")
+		subject := "golem"
+		if pl.NoRepeat {
+			subject = "--no-repeat"
+		}
+		pl.plan.Notes = append(pl.plan.Notes, subject+" leaves out "+phrases.AndList(repeats)+", because of "+causeOfBlocks(pl.excluded)+".")
 	}
 	return nil
 }
@@ -263,4 +297,12 @@ func leavesWithWork(p *plan.Plan) (paths []string) {
 // isBlocked reports whether --no-repeat excluded the leaf.
 func (l *LeafReport) isBlocked() bool {
 	return len(l.Failures) > 0 && errors.As(l.Failures[0].err, new(Bar)) && !awaitsReview(l.Failures[0].err)
+}
+
+// blockText returns the report's text for a leaf that isBlocked.
+func (l *LeafReport) blockText() string {
+	if bar, _ := errors.AsType[Bar](l.Failures[0].err); bar.isUnasked {
+		return "left out, because it was rolled back"
+	}
+	return "left out by --no-repeat"
 }

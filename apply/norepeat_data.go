@@ -99,9 +99,11 @@ func blockRestoredLeaves(lineage string, all []*state.Revision, restored []resto
 			hint:            "revert or correct the change, or apply it with --again",
 			repeatingLeaves: r.repeatingLeaves,
 		}
+		ofVersions.byHand = slices.DeleteFunc(slices.Clone(all), func(rev *state.Revision) bool { return rev.Number != r.Revision-1 })
 		for _, a := range r.Attempts {
 			ofAttempt := ofVersions
 			ofAttempt.undone, ofAttempt.repeatingLeaves = a.revisionIn(all), a.repeatingLeaves
+			ofAttempt.byHand = ofAttempt.undone
 			blocks = append(blocks, ofAttempt)
 		}
 		blocks = append(blocks, ofVersions)

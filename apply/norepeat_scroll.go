@@ -72,6 +72,9 @@ func blockManualRollbacks(j revisions.HistoryReader, all []*state.Revision) (blo
 				return slices.DeleteFunc(leaves, func(leaf string) bool { return !slices.Contains(uncorrected, leaf) }), err
 			},
 		}
+		if !revisions.IsAutoRollback(back) {
+			ofScroll.byHand = undone
+		}
 		ofSources := ofScroll
 		ofSources.undone = nil // only the commit or image is blocked, not this version of the scroll
 		ofSources.repeatingLeaves = func(pl *planner) ([]string, error) { return leavesWithUndoneSource(pl.plan, j, back) }

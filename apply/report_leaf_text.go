@@ -114,7 +114,7 @@ func (l *LeafReport) summary() string {
 			text = "refused; nothing of it was changed"
 		}
 		if l.isBlocked() {
-			text = "left out by --no-repeat"
+			text = l.blockText()
 		}
 		if len(l.Failures) > 0 && isCutOff(l.Failures[0].err) {
 			text = "left out, because a migration was cut off"

@@ -17,6 +17,7 @@
 //     undone_checkouts.go then finds the hosts that still have its code.
 //     norepeat.go extends the blocks of --no-repeat from one host to others.
 //   - Package rollout decides which host is next, and host_runner.go does that work: reboot.go waits for a reboot,
+//     confirm.go logs in again after a run that may cut the login off,
 //     undo.go rolls a host back, and dependents.go checks the hosts that need a changed one.
 //   - commits.go gives all hosts the same git commits, and migrations.go tells package rollout about their migrations.
 //     restore.go names the hosts that must migrate again after a database's restore.

@@ -81,11 +81,11 @@ type Command struct {
 	Quiet           bool
 	Unattended      bool                // --auto-approve
 	ConfirmWithin   time.Duration       // --confirm-within
+	GuardsLogin     bool                // an apply or its plan, without --confirm-within
 	UndoesNewestRun bool                // a rollback without --to
 	Selection       revisions.Selection // the release that such a rollback undoes
 	IsUndo          bool                // a destroy or a rollback, or the plan of one
 	IsUpgrade       bool                // the command acts on upgrades rather than a scroll
-	NoRepeat        bool                // --no-repeat
 	Reboots         bool                // --reboot
 	NamesScroll     bool                // the scroll comes from the command line, not from the inventory
 	ReadOnly        bool

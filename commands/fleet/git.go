@@ -25,7 +25,9 @@ type Clone struct {
 	status.Ancestry
 	// IsOlder is set by CompareWithHost if the clone's commit is an ancestor of the host's commit (status.Match).
 	IsOlder bool `json:"IsOlder,omitempty"`
-	Shallow bool `json:"Shallow,omitempty"`
+	// Precedes is the host's applied commit, if the clone's commit is an ancestor of it. CompareWithHost sets it.
+	Precedes string `json:"Precedes,omitempty"`
+	Shallow  bool   `json:"Shallow,omitempty"`
 	// Compare stores the host's applied commit in Has if the clone's history contains it, and in Lacks if not.
 	Has   string `json:"Has,omitempty"`
 	Lacks string `json:"Lacks,omitempty"`
@@ -249,7 +251,10 @@ func (c Clone) CompareWithHost(ctx context.Context, dir, applied, matched string
 		return c
 	}
 	c.IsOlder = IsAncestor(ctx, dir, c.Commit, matched)
-	return c.Compare(ctx, dir, applied)
+	if c = c.Compare(ctx, dir, applied); c.Has != applied && IsAncestor(ctx, dir, c.Commit, applied) {
+		c.Precedes = applied
+	}
+	return c
 }
 
 // IsSameScroll reports whether c and the applied checkout refer to the same path in the same git repository.

@@ -30,7 +30,7 @@ func (r *hostRunner) rollOut(ctx context.Context, batches [][]*hostRun) {
 	defer r.watchInterrupt(ctx)()
 	decisions := rollout.Rollout[*hostRun]{
 		Order: f.order, Hosts: r, Batches: batches, IsBatched: f.Batch.IsSet(), MaxFailures: f.MaxFailures, RollbackAll: f.RollbackAll,
-		Migrations: f.migrations, Drainer: f.drainer, MayDrainLast: f.mayDrainLast,
+		Pace: f.pace(), Migrations: f.migrations, Drainer: f.drainer, MayDrainLast: f.mayDrainLast,
 	}
 	held := decisions.Run(ctx)
 	for _, h := range decisions.Spared {
@@ -74,6 +74,11 @@ func (f *Fleet) isOnlyWorseUndo(t *target) bool {
 
 // MayHaveChanged implements rollout.Hosts.
 func (*hostRunner) MayHaveChanged(h *hostRun) bool { return h.hasTarget((*target).mayHaveChanged) }
+
+// WasTried implements rollout.Hosts.
+func (*hostRunner) WasTried(h *hostRun) bool {
+	return h.hasTarget(func(t *target) bool { return t.mayHaveChanged() || t.reboot != nil })
+}
 
 // IsHalted implements rollout.Hosts.
 func (r *hostRunner) IsHalted() bool { return r.fleet.drainer.IsHalted() }

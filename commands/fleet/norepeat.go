@@ -8,12 +8,13 @@ import (
 	"golem/commands/fleet/rollout"
 )
 
-// shareBlocks replans the hosts on which --no-repeat must skip leaves because of other hosts.
+// shareBlocks replans the hosts on which an unattended run must skip leaves because of other hosts.
 func (f *Fleet) shareBlocks(ctx context.Context) {
+	withBlocks := f.filterTargets(func(t *target) bool { return t.firstOutcome != nil && len(t.firstOutcome.Blocks) > 0 })
 	// An earlier scroll may give changes to one that has none yet.
 	mayChange := f.filterTargets(func(t *target) bool { return t.hasPendingPlan() || (t.firstOutcome != nil && len(t.earlier) > 0) })
 	for _, t := range mayChange {
-		t.blocked = blocksOfPeers(t, f.targets)
+		t.blocked = blocksOfPeers(t, withBlocks)
 	}
 	blockFutileRetries(f.order, f.hosts)
 	f.forEachParallel(ctx, mayChange, func(t *target) bool { return len(t.blocked) > 0 && t.hasPendingPlan() && !t.isWaiting() }, func(t *target) {

@@ -45,6 +45,7 @@ func (f *Fleet) runRemote(ctx context.Context, t *target, c Command, o JobOption
 	o.Clone, o.IsScrollAssigned = t.clone, len(t.InventoryEntry.AllScrolls()) > 0 && !c.NamesScroll && !isSelected
 	o.Siblings, o.MayWait = t.siblings(), len(t.earlier) > 0 && t.saved == nil && o.OutcomeID == ""
 	o.HasLaterScroll, o.FollowsReboot = t.hasLaterScroll(), t.followsReboot()
+	o.GuardsLogin, o.FollowsSSHDChange = c.GuardsLogin && t.Exec == nil, t.followsSSHDChange()
 	o.CanAsk, o.IsAttended = isTerminal(f.Screen.Stdin), isTerminal(f.Screen.Stdin) || isTerminal(f.Screen.Out)
 	o.IsAttended = o.IsAttended || o.LoadError != "" // load errors are reported locally, so skip the on_failure hook
 	o.Pins, o.SharedMigrations = f.pins.forHost(t, o.Pins), f.migrations.sharedRecords(t)
@@ -141,6 +142,9 @@ const reconnectTimeout = time.Minute
 func (f *Fleet) fetchOutcome(ctx context.Context, t *target, ticket string, lost error) (*Outcome, error) {
 	hint := "the run ends by itself; golem --on " + t.Name + " history shows how"
 	if err := f.dialer.reconnect(ctx, t, reconnectTimeout); err != nil {
+		if t.needsConfirmation() {
+			hint = t.rollbackHint()
+		}
 		return nil, phrases.WithHint(lost.Error()+"; a new login failed, too: "+err.Error(), hint)
 	}
 	f.progress.setActivity(t.Host, "waiting for the run, over a new connection")

@@ -5,11 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"golem/apply"
 	"golem/commands/fleet/notes"
-	"golem/internal/phrases"
+	"golem/commands/fleet/rollout"
 	"golem/plan"
 )
 
@@ -34,6 +33,7 @@ func (f *Fleet) Plan(ctx context.Context) (int, error) {
 	}
 	f.noteScrolls()
 	f.noteDependents()
+	f.notePace()
 	f.noteMigrations()
 	f.noteDrains()
 	var err error
@@ -73,15 +73,14 @@ func (f *Fleet) Apply(ctx context.Context) (int, error) {
 		f.readDrainRecord(ctx, h)
 	})
 	f.pinCommits(ctx, func(t *target) { f.planAgain(ctx, t) })
-	if f.Command.NoRepeat {
-		f.shareBlocks(ctx)
-	}
+	f.shareBlocks(ctx)
 	f.surveyGroups(ctx)
 	if err := f.finishFirstPhase(ctx); err != nil {
 		return 0, err
 	}
 	f.noteScrolls()
 	f.noteDependents()
+	f.notePace()
 	f.noteMigrations()
 	f.noteDrains()
 	if f.Command.Format != JSON {
@@ -175,23 +174,25 @@ func (f *Fleet) askApproval(ctx context.Context, batches [][]*hostRun, hosts int
 	return err
 }
 
-// confirmHost runs golem confirm for --confirm-within. It logs in anew, to prove that the host is still reachable.
-func (f *Fleet) confirmHost(ctx context.Context, t *target) {
-	within := f.Command.ConfirmWithin
-	rollsBack := fmt.Sprintf("it rolls the run back by itself, %s after its end", plan.Lasting(within))
-	if ctx.Err() != nil {
-		t.postRunErrors = append(t.postRunErrors, phrases.WithHint("not confirmed, because golem was interrupted", rollsBack+"; golem --on "+t.Name+" confirm keeps it"))
-		return
+// pace returns how the hosts of a group take turns. A written --batch decides that alone.
+func (f *Fleet) pace() rollout.Pace {
+	if f.Batch.IsSet() {
+		return rollout.Pace{}
 	}
-	if err := f.dialer.reconnect(ctx, t, min(within, time.Minute)); err != nil {
-		t.postRunErrors = append(t.postRunErrors, phrases.WrapWithHint(fmt.Errorf("not confirmed, because golem cannot log in any more: %w", err), rollsBack))
-		return
-	}
-	o, err := f.runRemote(ctx, t, t.command.withOtherCommand("confirm"), JobOptions{OutcomeID: newTicket()}, "confirming")
-	if err == nil && o.Code != exitOK {
-		err = &remoteError{o}
-	}
-	if t.isConfirmed = err == nil; err != nil {
-		t.postRunErrors = append(t.postRunErrors, phrases.WrapWithHint(fmt.Errorf("not confirmed: %w", err), rollsBack))
+	isUndo := f.Command.IsUndo || slices.ContainsFunc(f.hosts, (*hostRun).isDestroy)
+	return rollout.Pace{OneFirst: !isUndo, OneByOne: f.Command.Reboots}
+}
+
+// notePace adds to f.notes which hosts change ahead of the others of their groups.
+func (f *Fleet) notePace() {
+	first := f.order.FirstHosts(func(h *hostRun) bool { return h.plansChanges() && !h.hasFailed() })
+	switch pace := f.pace(); {
+	case len(first) == 0:
+	case pace.OneByOne && pace.OneFirst:
+		f.notes = append(f.notes, "The hosts of a group change and reboot one by one. If one fails, golem skips the rest of its group.")
+	case pace.OneByOne:
+		f.notes = append(f.notes, "The hosts of a group change and reboot one by one.")
+	case pace.OneFirst:
+		f.notes = append(f.notes, "One host of each group changes first: "+abbreviateNames(first)+". If it fails, golem skips the rest of its group.")
 	}
 }

@@ -53,7 +53,7 @@ func (f *Fleet) noteOnGroup(g rollout.Group[*hostRun]) string {
 	case len(inService) == 1 && slices.Contains(draining, inService[0]):
 		return "Warning: " + inService[0].Name + " is the only host of the group " + g.Name + " in service. It is not fit, so golem does not skip it. " +
 			"Unless another host returns first, the group does not serve while it is drained. Pass --no-hooks to change it while it serves."
-	case len(draining) == len(g.Hosts) && !f.Batch.IsSet():
+	case len(draining) == len(g.Hosts) && !f.Batch.IsSet() && f.pace() == (rollout.Pace{}):
 		return "golem leaves one host of the group " + g.Name + " in service until another is back."
 	}
 	return ""

@@ -156,6 +156,10 @@ type JobOptions struct {
 	// announces a reboot.
 	HasLaterScroll bool `json:"HasLaterScroll,omitempty"`
 	FollowsReboot  bool `json:"FollowsReboot,omitempty"`
+	// GuardsLogin asks the host to roll back a run that may cut the login off, unless a new login confirms it. FollowsSSHDChange
+	// is true if an earlier scroll is about to change sshd, so that the host cannot foresee sshd's settings.
+	GuardsLogin       bool `json:"GuardsLogin,omitempty"`
+	FollowsSSHDChange bool `json:"FollowsSSHDChange,omitempty"`
 	// Blocked lists the leaves that --no-repeat excludes on other hosts, to be skipped here too. IsPlainRollback is true
 	// for a rollback in which the user gave no --to. ChosenAt is then the host's newest revision when golem chose the release.
 	Blocked         apply.Blocks `json:"Blocked,omitempty"`
@@ -226,6 +230,9 @@ type Outcome struct {
 	Undone             bool           `json:"Undone,omitempty"`             // a copy of Run.Undone, which Run's JSON omits
 	AwaitsConfirmation bool           `json:"AwaitsConfirmation,omitempty"` // the run is rolled back unless it is confirmed
 	Reboots            *plan.Reboots  `json:"Reboots,omitempty"`            // set if the plan includes a reboot, or the finished run needs one
+	// GuardsLogin is true if JobOptions.GuardsLogin makes the plan need a confirmation. ChangesSSHD is true if sshd is a reason.
+	GuardsLogin bool `json:"GuardsLogin,omitempty"`
+	ChangesSSHD bool `json:"ChangesSSHD,omitempty"`
 	// Packages lists the packages that a planned upgrade changes. RebootLikely is true if any may need a reboot.
 	Packages     []string `json:"Packages,omitempty"`
 	RebootLikely bool     `json:"RebootLikely,omitempty"`

@@ -55,7 +55,7 @@ func (opts *runOptions) againFlag() cli.Flag {
 
 func (opts *runOptions) confirmWithinFlag() cli.Flag {
 	return &cli.DurationFlag{
-		Name: "confirm-within", Usage: "roll back unless you run golem confirm within `TIME`",
+		Name: "confirm-within", Usage: "roll back unless confirmed within `TIME`; 0: never",
 		HideDefault: true, Action: opts.confirmWithin.Set,
 	}
 }
@@ -65,11 +65,13 @@ func ApplyCommand() *command.Spec {
 	var opts runOptions
 	return &command.Spec{
 		Name: "apply", Usage: "change the host to match the scroll, after you approve the plan", ArgsUsage: "[PATH | PLANFILE]",
-		Description: "Shows the plan, asks for approval, and applies it. Without a terminal it needs\n--auto-approve.\nExit codes: 0 " +
+		Description: "Shows the plan, asks for approval, and applies it. Without a terminal it needs\n--auto-approve. " +
+			"That refuses a commit older than the applied one, and skips a\ncommit that somebody has rolled back.\n" +
+			"With --on, one host of each group changes first, and a new login confirms a run\nthat may lock you out.\nExit codes: 0 " +
 			"done, 1 error and nothing changed, 3 partly done: a leaf was\nrolled back or could not be undone, 4 another run " +
 			"is using the journal, or the\nhost is paused, 5 the saved plan is out of date, 130 interrupted.",
 		Flags: slices.Concat(opts.commonFlags(), opts.reboot.flags(), []cli.Flag{
-			command.BoolFlag(&opts.noRepeat, "no-repeat", "leave out changes that were rolled back"),
+			command.BoolFlag(&opts.noRepeat, "no-repeat", "leave out every change that was rolled back"),
 			command.BoolFlag(&opts.pull, "pull", "update containers to the newest images of their tags"),
 			opts.againFlag(), opts.noCacheFlag(), opts.ffOnlyFlag(), opts.noCheckpointFlag(),
 		}),
@@ -173,6 +175,6 @@ func (opts *runOptions) checkJSONApproval(env *command.Env) error {
 // allowsCache reports whether this apply may end early on a cached empty plan. It returns false if ending early would
 // skip --reboot, --confirm-within or a usage error.
 func (opts *runOptions) allowsCache(env *command.Env) bool {
-	hasLaterStep := opts.reboot.enabled || opts.confirmWithin.Value != 0
+	hasLaterStep := opts.reboot.enabled || opts.mustBeConfirmed()
 	return !hasLaterStep && opts.checkJSONApproval(env) == nil && opts.isCacheable(env)
 }

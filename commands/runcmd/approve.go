@@ -1,6 +1,7 @@
 package runcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,7 +36,7 @@ func (a *approval) approve(ctx context.Context, journal *state.Journal, p *plan.
 	if err := a.reboot.announce(p); err != nil {
 		return false, err
 	}
-	if err := a.planner.annotate(ctx, journal, a.goal, p); err != nil { // also enforces --ff-only
+	if err := a.planner.annotate(ctx, journal, a.goal, p); err != nil { // also refuses an old checkout
 		return false, err
 	}
 	if err := a.checkKeyNotLost(journal, p); err != nil {
@@ -179,7 +180,7 @@ func (a *approval) checkTerminal(ctx context.Context) error {
 	if err := a.env.WithReader(func(r *state.Reader) error { return a.planner.annotate(ctx, r, a.goal, p) }); err != nil {
 		return err
 	}
-	if err := a.reboot.announceInPreview(p); err != nil {
+	if err := cmp.Or(a.reboot.announceInPreview(p), a.planner.previewLoginGuard(ctx, a.goal, p)); err != nil {
 		return err
 	}
 	if a.env.Job != nil {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"golem/commands/command"
 	"golem/commands/fleet"
@@ -91,8 +92,8 @@ func checkDefaultName(scroll *scrolls.Scroll, snap *state.Snapshot) error {
 	return nil
 }
 
-// annotate adds the host's pause, the scroll's commit and warnings about earlier runs to p. With --ff-only it rejects
-// an outdated checkout. It does not run git for an empty plan, which cannot undo anybody's work.
+// annotate adds the host's pause, the scroll's commit and warnings about earlier runs to p. It may refuse an
+// outdated checkout. It does not run git for an empty plan, which cannot undo anybody's work.
 func (pl *planner) annotate(ctx context.Context, journal historyReader, g goal, p *plan.Plan) error {
 	p.Paused = pl.opts.effectivePause(pl.env)
 	if p.Empty() || g.lineage == port.UpgradeLineage || g.isTry {
@@ -122,10 +123,8 @@ func (pl *planner) annotate(ctx context.Context, journal historyReader, g goal, 
 	if g.destroy {
 		return nil
 	}
-	if old := checkAncestor(pl.env, last, clone); old != nil && pl.opts.ffOnly {
-		return old
-	} else if old != nil && last.Run.Checkout.Commit != "" {
-		prependWarning(p, "git", port.Sentence(fmt.Errorf("%s. The plan may undo that work; %s", old.why, old.advice)))
+	if err := pl.judgeCheckout(journal, last, clone, p); err != nil {
+		return err
 	}
 	if len(clone.DirtyFiles) > 0 {
 		p.Notes = append(p.Notes, fmt.Sprintf("Not committed: %s. golem records this release as %s.", port.SomeNames(clone.DirtyFiles), plan.ShortCommit(clone.Commit)))
@@ -141,6 +140,53 @@ func (pl *planner) annotate(ctx context.Context, journal historyReader, g goal, 
 		return warnOfOtherScrolls(journal, p, pl.env.Job.Siblings)
 	}
 	return nil
+}
+
+// judgeCheckout refuses a checkout that may lack the last applied commit, or warns of it. --ff-only refuses each such
+// checkout. Without that flag, a run that nobody reviews refuses an ancestor of that commit, unless it only repairs drift.
+func (pl *planner) judgeCheckout(journal historyReader, last *state.Revision, clone fleet.Clone, p *plan.Plan) error {
+	old, applied := checkAncestor(pl.env, last, clone), last.Run.Checkout.Commit
+	if old == nil {
+		return nil
+	}
+	match, err := status.ReadMatch(pl.env.JournalPath, journal, p.Name)
+	if err != nil {
+		return err
+	}
+	// A clone that has not fetched lacks the applied commit, but the host has recorded that commit's ancestors.
+	old.isAncestor = applied != "" && (clone.Precedes == applied || match.HasAncestor(clone.Commit))
+	undoesWork := old.isAncestor && last.Run.Command != "destroy" && !onlyRepairs(p)
+	switch {
+	case pl.opts.ffOnly.Value:
+		return old
+	case undoesWork && pl.isUnreviewed && !pl.opts.ffOnly.IsSet:
+		old.why, old.advice = "this checkout is older than "+describeRevision(pl.env, last), "pull first"
+		old.isUnasked = true
+		return old
+	case applied != "":
+		prependWarning(p, "git", port.Sentence(fmt.Errorf("%s. The plan may undo that work; %s", old.why, old.advice)))
+	}
+	return nil
+}
+
+func onlyRepairs(p *plan.Plan) bool {
+	for c := range p.EachChange {
+		if c.Op != state.Repair {
+			return false
+		}
+	}
+	return true
+}
+
+// head returns the commit that is checked out for g's scroll, or "".
+func (pl *planner) head(ctx context.Context, g goal) string {
+	switch {
+	case !pl.opts.appliesScroll() || g.scroll == nil || g.isTry:
+		return ""
+	case pl.env.Job != nil:
+		return strings.TrimSuffix(pl.env.Job.Clone.Commit, "-dirty")
+	}
+	return fleet.HeadCommit(ctx, g.scroll.Dir)
 }
 
 // addInventoryNotes adds the inventory's notes on this host to the plan of a local apply. Other runs print them once for all plans.
@@ -169,12 +215,24 @@ func prependWarning(p *plan.Plan, about, message string) {
 }
 
 // An outdatedCheckoutError reports that the git checkout lacks, or may lack, the commit last applied to the host.
-type outdatedCheckoutError struct{ why, advice string }
+type outdatedCheckoutError struct {
+	why, advice string
+	isAncestor  bool // the checkout's commit is an ancestor of the applied one
+	isUnasked   bool // the run has no --ff-only
+}
 
-func (e *outdatedCheckoutError) Error() string { return "refused by --ff-only: " + e.why }
+func (e *outdatedCheckoutError) Error() string {
+	if e.isUnasked {
+		return "not applied: " + e.why
+	}
+	return "refused by --ff-only: " + e.why
+}
 
 // Hint says how to update the checkout.
 func (e *outdatedCheckoutError) Hint() string {
+	if e.isAncestor {
+		return e.advice + "; to go back on purpose, apply with --ff-only=false"
+	}
 	return e.advice + "; if this is meant, as after a rewritten branch, apply once without --ff-only"
 }
 
@@ -189,14 +247,14 @@ func checkAncestor(env *command.Env, last *state.Revision, c fleet.Clone) *outda
 	}
 	switch applied := last.Run.Checkout.Commit; {
 	case applied == "" && c.Commit == "":
-		return &outdatedCheckoutError{c.Unknown, advice}
+		return &outdatedCheckoutError{why: c.Unknown, advice: advice}
 	case applied == "" || applied == c.Has:
 		return nil
 	case applied == c.Lacks:
-		return &outdatedCheckoutError{"this checkout lacks " + describeRevision(env, last), advice}
+		return &outdatedCheckoutError{why: "this checkout lacks " + describeRevision(env, last), advice: advice}
 	}
 	why := cmp.Or(c.Unknown, "that run has only just ended")
-	return &outdatedCheckoutError{"it is not known whether this scroll has " + describeRevision(env, last) + ": " + why, advice}
+	return &outdatedCheckoutError{why: "it is not known whether this scroll has " + describeRevision(env, last) + ": " + why, advice: advice}
 }
 
 // describeRevision names a revision's commit, user and time. All hosts of one rollout produce the same text, so that

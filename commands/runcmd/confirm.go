@@ -22,20 +22,24 @@ import (
 // systemd unit rolls it back.
 
 func (opts *runOptions) checkConfirmWithin(env *command.Env) error {
-	if within := opts.confirmWithin.Value; opts.confirmWithin.IsSet && within < time.Second {
-		return env.Usagef("--confirm-within %s: write a duration of at least a second, like 5m", within)
+	if within := opts.confirmWithin.Value; within != 0 && within < time.Second {
+		return env.Usagef("--confirm-within %s: write a duration of at least a second, like 5m, or 0", within)
 	}
 	return nil
 }
 
-// confirmSettings returns the automatic rollback that --confirm-within asks for, or nil without that flag.
+// mustBeConfirmed reports whether --confirm-within asks for a confirmation of any change.
+func (opts *runOptions) mustBeConfirmed() bool { return opts.confirmWithin.Value != 0 }
+
+// confirmSettings returns the automatic rollback that --confirm-within asks for, or nil.
 func (opts *runOptions) confirmSettings(env *command.Env) (*apply.Confirm, error) {
-	if !opts.confirmWithin.IsSet {
-		return nil, nil
-	}
-	if err := opts.checkConfirmWithin(env); err != nil {
+	if err := opts.checkConfirmWithin(env); err != nil || !opts.mustBeConfirmed() {
 		return nil, err
 	}
+	return newConfirm(env, opts.confirmWithin.Value)
+}
+
+func newConfirm(env *command.Env, within time.Duration) (*apply.Confirm, error) {
 	if err := checks.CanRollBack(env.Host); err != nil {
 		return nil, err
 	}
@@ -43,7 +47,7 @@ func (opts *runOptions) confirmSettings(env *command.Env) (*apply.Confirm, error
 	if err != nil {
 		return nil, fmt.Errorf("find golem itself: %w", err)
 	}
-	return &apply.Confirm{Within: opts.confirmWithin.Value, Program: program, Args: []string{"return", "--state", env.JournalPath}}, nil
+	return &apply.Confirm{Within: within, Program: program, Args: []string{"return", "--state", env.JournalPath}}, nil
 }
 
 // ConfirmCommand defines golem confirm.

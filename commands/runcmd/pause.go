@@ -116,11 +116,14 @@ func (r *runner) runUnlessPaused(ctx context.Context, run func(context.Context) 
 	return err
 }
 
-// reportBlocksWhilePaused sends the controller the rolled-back changes that --no-repeat must skip (apply.Blocks). A
+// reportBlocksWhilePaused sends the controller the rolled-back changes that the other hosts must skip (apply.Blocks). A
 // paused host must still report these, because people often pause a host right after a rollback. The host is only read.
 func (r *runner) reportBlocksWhilePaused(ctx context.Context) error {
-	isNeeded := r.env.Job != nil && r.opts.noRepeat && !r.opts.again && r.opts.planFile == ""
-	if !isNeeded {
+	isPlannedHere := r.env.Job != nil && r.opts.appliesScroll() && r.opts.planFile == ""
+	if !isPlannedHere || r.opts.again {
+		return nil
+	}
+	if !r.opts.noRepeat && r.env.Job.Clone.Commit == "" {
 		return nil
 	}
 	g, err := r.planner.loadGoal(ctx)
@@ -133,7 +136,7 @@ func (r *runner) reportBlocksWhilePaused(ctx context.Context) error {
 	}
 	return r.env.WithReader(func(journal *state.Reader) (err error) {
 		r.env.Job.Outcome.Scroll, p.Checkout = g.lineage, r.env.Job.Clone.Checkout
-		r.env.Job.Outcome.Blocks, err = apply.FindBlocks(journal, g.scroll, p, command.Now())
+		r.env.Job.Outcome.Blocks, err = apply.FindBlocks(journal, g.scroll, p, r.opts.noRepeat, command.Now())
 		return err
 	})
 }

@@ -115,6 +115,7 @@ func (opts *planOptions) planScroll(ctx context.Context, pl *planner) error {
 	}
 	if err == nil && !p.Empty() {
 		err = env.WithReader(func(r *state.Reader) error { return pl.annotate(ctx, r, g, p) })
+		err = cmp.Or(err, pl.previewLoginGuard(ctx, g, p))
 		if env.Job != nil {
 			env.Job.Outcome.HasChanges = true
 			env.Job.RecordMigrations(p)

@@ -22,13 +22,14 @@ import (
 
 // plannerOptions holds the flags that determine a plan. Both golem plan and the commands that change the host use them.
 type plannerOptions struct {
-	hooks                      hookOptions
-	destroy                    bool // golem destroy, or --destroy
-	rollback                   bool // golem rollback
-	upgrade                    upgradeOptions
-	noObserve, noCache, ffOnly bool
-	noCheckpoint               bool
-	targets, excludes          []string
+	hooks              hookOptions
+	destroy            bool // golem destroy, or --destroy
+	rollback           bool // golem rollback
+	upgrade            upgradeOptions
+	noObserve, noCache bool
+	ffOnly             command.Optional[bool]
+	noCheckpoint       bool
+	targets, excludes  []string
 
 	fleetLoader *load.Loader // set by newFleet
 	step        *step        // set if the command works on one of this host's several scrolls
@@ -47,7 +48,7 @@ func (opts *plannerOptions) noCheckpointFlag() cli.Flag {
 }
 
 func (opts *plannerOptions) ffOnlyFlag() cli.Flag {
-	return command.BoolFlag(&opts.ffOnly, "ff-only", "refuse a checkout that lacks the commit last applied")
+	return &cli.BoolFlag{Name: "ff-only", Usage: "refuse a checkout that lacks the commit last applied", Action: opts.ffOnly.Set}
 }
 
 func (opts *plannerOptions) targetFlag() cli.Flag {
@@ -103,6 +104,8 @@ type planner struct {
 	opts   *plannerOptions
 	loader *load.Loader
 	clone  fleet.Clone // the last result of readCheckout, which plan --out saves
+
+	isUnreviewed bool // the plan is applied before anybody has read it
 }
 
 func newPlanner(env *command.Env, opts *plannerOptions) *planner {

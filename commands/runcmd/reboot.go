@@ -46,7 +46,7 @@ func (opts *runOptions) checkRebootFlags(env *command.Env) error {
 		return env.Usagef("--reboot-timeout %s: write a duration of at least a second, like 5m", opts.reboot.timeout)
 	case env.Global.Root != "":
 		return env.Usagef("--reboot does not go with --root: a file tree does not boot")
-	case opts.confirmWithin.IsSet && !withOn:
+	case opts.mustBeConfirmed() && !withOn:
 		return env.Usagef("--reboot goes with --confirm-within only under --on: a reboot rolls back a run that is not confirmed")
 	}
 	return nil

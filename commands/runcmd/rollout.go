@@ -59,6 +59,7 @@ func (opts *plannerOptions) newFleet(ctx context.Context, env *command.Env, need
 		return f, err
 	}
 	f.Command.IsUndo, f.Command.IsUpgrade, f.DrainLast = opts.isUndo(), opts.upgrade.enabled, opts.hooks.drainLast
+	f.Command.GuardsLogin = opts.appliesScroll()
 	for _, h := range f.Hosts {
 		h.SkipsHooks = opts.hooks.noHooks
 	}
@@ -95,7 +96,7 @@ func (opts *runOptions) newRollout(ctx context.Context, env *command.Env) (*flee
 		return nil, err
 	}
 	f.Command.Unattended, f.Command.ConfirmWithin, f.Command.Reboots = opts.autoApprove, opts.confirmWithin.Value, opts.reboot.enabled
-	f.Command.NoRepeat, f.Command.HasVars = opts.noRepeat, len(env.Global.Vars) > 0
+	f.Command.GuardsLogin, f.Command.HasVars = opts.appliesScroll() && !opts.confirmWithin.IsSet, len(env.Global.Vars) > 0
 	for _, file := range env.Global.VarFiles {
 		f.Command.Inputs = append(f.Command.Inputs, "--var-file", file)
 	}

@@ -39,6 +39,7 @@ type runner struct {
 
 func newRunner(env *command.Env, opts *runOptions) *runner {
 	pl := newPlanner(env, &opts.plannerOptions)
+	pl.isUnreviewed = opts.autoApprove && opts.planFile == ""
 	return &runner{env: env, opts: opts, planner: pl, cache: newPlanCache(pl)}
 }
 
@@ -115,6 +116,10 @@ func (r *runner) execute(ctx context.Context, g goal) error {
 		_, clone, err := r.planner.readCheckout(ctx, journal, g)
 		return clone.Commit, err
 	}
+	o.ConfirmFor = func(p *plan.Plan) (*apply.Confirm, error) { return r.planner.guardLogin(ctx, journal, g, p) }
+	if o.Unattended {
+		o.Head = r.planner.head(ctx, g)
+	}
 	o.Approve = func(p *plan.Plan) (bool, error) {
 		r.endPlanning(g)
 		return a.approve(ctx, journal, p)
@@ -165,7 +170,7 @@ func (r *runner) canSkipConfirm(ctx context.Context, g goal, err error) bool {
 	return err == nil && p.Empty()
 }
 
-// applyOptions returns the options for apply.Run, except for Commit and Approve.
+// applyOptions returns the options for apply.Run, except for Head and the callbacks that need a context.
 func (r *runner) applyOptions(g goal, journal *state.Journal, events *display.Run, confirm *apply.Confirm) apply.Options {
 	o := apply.Options{
 		Journal: journal, Host: r.env.Host, HostName: facts.Hostname(r.env.Host), Run: r.env.NewRun(g.command, g.scroll),
@@ -276,7 +281,7 @@ func (r *runner) reportNoChanges(p *plan.Plan) error {
 func (r *runner) finish(ctx context.Context, reboot *reboot) error {
 	isIdle := r.report.Plan.Empty() && r.report.Plan.Pending == nil && r.report.Reboots == nil
 	printsLastText := !r.env.UI.Quiet && !r.env.UI.JSON && !r.planner.hasLaterScroll()
-	if r.opts.confirmWithin.IsSet && isIdle && printsLastText {
+	if r.opts.mustBeConfirmed() && isIdle && printsLastText {
 		return r.env.UI.Printer().Printf("There is nothing to confirm.\n")
 	}
 	if r.report.LacksOnlySources() {

@@ -108,7 +108,7 @@ func (run *severalRun) confirmNotes(opts *runOptions) (sentences []string) {
 			changing = append(changing, s.name())
 		}
 	}
-	if !opts.confirmWithin.IsSet || len(changing) == 0 {
+	if !opts.mustBeConfirmed() || len(changing) == 0 {
 		return nil
 	}
 	sentences = append(sentences, "You must run golem confirm within "+plan.Lasting(opts.confirmWithin.Value)+" after "+changing[0]+" is done, or golem rolls it back.")

@@ -151,6 +151,8 @@ func (r *runner) affectsStatus(runErr error) bool {
 		return false
 	case r.env.Job != nil && errors.As(runErr, new(*outdatedCheckoutError)): // the controller's fault, not this host's
 		return false
+	case errors.As(runErr, new(*closedLoginError)): // likewise: another login may apply the scroll
+		return false
 	}
 	code := command.ExitCodeOf(runErr)
 	return r.opts.isUnattended() && (code == command.ExitFailure || code == command.ExitPartial)

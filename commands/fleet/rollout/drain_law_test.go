@@ -168,6 +168,7 @@ func (f *servedFleet) checkRound(round []*servedHost) {
 
 func (*servedFleet) Status(h *servedHost) Status                      { return h.status }
 func (*servedFleet) MayHaveChanged(h *servedHost) bool                { return h.hasRun }
+func (*servedFleet) WasTried(h *servedHost) bool                      { return h.hasRun }
 func (f *servedFleet) IsHalted() bool                                 { return f.drainer.IsHalted() }
 func (*servedFleet) RecordChecks(context.Context, *servedHost)        {}
 func (*servedFleet) CompareChecks(context.Context, *servedHost, bool) {}

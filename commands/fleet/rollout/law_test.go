@@ -133,6 +133,7 @@ func (f *simFleet) Each(_ context.Context, hosts []*simHost, mayStart func(*simH
 
 func (*simFleet) Status(h *simHost) Status       { return h.status }
 func (*simFleet) MayHaveChanged(h *simHost) bool { return h.hasRun }
+func (*simFleet) WasTried(h *simHost) bool       { return h.hasRun }
 func (*simFleet) IsHalted() bool                 { return false }
 
 func (f *simFleet) Apply(_ context.Context, h *simHost) {

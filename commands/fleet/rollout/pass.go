@@ -14,6 +14,7 @@ type pass[H comparable] struct {
 	isBatched   bool
 	maxFailures int
 	obeysHalt   bool
+	pacer       *pacer[H]
 
 	drainer      *Drainer[H] // nil if no host has hooks
 	mayDrainLast func(H) bool
@@ -40,19 +41,27 @@ func (p *pass[H]) run(ctx context.Context, batches [][]H, statusBefore, work fun
 			p.setStatus(h, status) // a host that could not be planned counts as failed only from here on
 			return status == Pending && !slices.Contains(p.spared, h) && p.mayStart(h)
 		}, func(h H) { p.setStatus(h, work(h)) })
+		for _, h := range filter(round, p.hosts.WasTried) {
+			p.pacer.record(h, p.status[h] == Failed)
+		}
 		p.unfinished = append(p.unfinished, filter(round, func(h H) bool { return p.status[h] != Done && p.status[h] != Worse })...)
 	}
 	return p.held
 }
 
-// takeRound returns the first batch without the hosts that must serve meanwhile, and the batches that remain.
+// takeRound returns the first batch without the hosts that wait for their turn or must serve meanwhile, and the batches that remain.
 func (p *pass[H]) takeRound(ctx context.Context, batches [][]H, isPending func(H) bool) (round []H, rest [][]H) {
 	batch, rest := batches[0], batches[1:]
-	if p.drainer == nil || ctx.Err() != nil {
+	if ctx.Err() != nil {
 		return batch, rest
 	}
 	ready := filter(batch, func(h H) bool { return isPending(h) && p.mayStart(h) })
-	if len(ready) == 0 {
+	if waits := p.pacer.waiting(ready); len(waits) > 0 {
+		goesNow := func(h H) bool { return !waits[h] }
+		rest = slices.Concat([][]H{filter(batch, func(h H) bool { return waits[h] })}, rest)
+		batch, ready = filter(batch, goesNow), filter(ready, goesNow)
+	}
+	if p.drainer == nil || len(ready) == 0 {
 		return batch, rest
 	}
 	going, isLast := p.drainer.nextRound(ctx, ready, isPending)
@@ -102,7 +111,7 @@ func (p *pass[H]) mayStart(h H) bool {
 		p.held[h] = awaited
 		return false
 	}
-	if p.obeysHalt && p.hosts.IsHalted() {
+	if p.pacer.stops(h) || (p.obeysHalt && p.hosts.IsHalted()) {
 		return false
 	}
 	return p.maxFailures < 0 || p.countFailures(h) <= p.maxFailures

@@ -30,6 +30,8 @@ type Hosts[H comparable] interface {
 	Apply(context.Context, H)
 	// MayHaveChanged reports whether Apply began to change the host.
 	MayHaveChanged(H) bool
+	// WasTried reports whether Apply began to change or to reboot the host.
+	WasTried(H) bool
 	// Undo takes Apply's changes off the host. It returns false if any of them stay. broke is an unchanged host that
 	// these changes alone have broken, or the zero value.
 	Undo(ctx context.Context, host, broke H) bool
@@ -50,6 +52,7 @@ type Rollout[H comparable] struct {
 	IsBatched   bool  // MaxFailures is checked between batches, and not before each host
 	MaxFailures int   // the remaining hosts are skipped once more than this many have failed; negative means no limit
 	RollbackAll bool
+	Pace        Pace
 	Migrations  Migrations[H] // may be nil
 
 	Drainer *Drainer[H] // nil if no host has hooks
@@ -98,7 +101,7 @@ func (r *Rollout[H]) hasStatus(wanted ...Status) bool {
 func (r *Rollout[H]) apply(ctx context.Context) Held[H] {
 	p := &pass[H]{
 		order: r.Order, hosts: r.gatedHosts(), isBackward: r.Order.direction != Forward,
-		isBatched: r.IsBatched, maxFailures: r.MaxFailures, obeysHalt: true,
+		isBatched: r.IsBatched, maxFailures: r.MaxFailures, obeysHalt: true, pacer: newPacer(r.Order, r.Pace),
 		drainer: r.Drainer, mayDrainLast: r.MayDrainLast, isUndo: r.Order.direction != Forward,
 	}
 	defer func() { r.Spared = p.spared }()
@@ -118,7 +121,10 @@ func (r *Rollout[H]) undo(ctx context.Context, broken []H) Held[H] {
 		slices.Reverse(changed)
 		batches = append(batches, changed)
 	}
-	p := &pass[H]{order: r.Order, hosts: r.Hosts, isBackward: r.Order.direction == Forward, maxFailures: -1, drainer: r.Drainer, isUndo: true}
+	p := &pass[H]{
+		order: r.Order, hosts: r.Hosts, isBackward: r.Order.direction == Forward, maxFailures: -1,
+		pacer: newPacer(r.Order, Pace{OneByOne: r.Pace.OneByOne}), drainer: r.Drainer, isUndo: true,
+	}
 	return p.run(ctx, batches, func(H) Status { return Pending }, func(h H) Status {
 		if r.Hosts.Undo(ctx, h, broke[h]) {
 			return Done
