@@ -56,7 +56,7 @@ func TestAnEmptyOrZeroFlagIsNotAnUnsetOne(t *testing.T) {
 		{"adopt --print-only file /a", "--exclude ''", "go with --scan"},
 		{"adopt --print-only file /a", "--out ''", "--out goes with --scan"},
 		{"rollback --auto-approve", "--to ''", `--to "" is not a revision`},
-		{"apply --auto-approve", "--confirm-within 0s", "at least a second"},
+		{"apply --auto-approve", "--confirm-within 5ms", "at least a second"},
 		{"apply --auto-approve", "--max-failures 0", "--max-failures goes with --on"},
 		{"pause why", "--for ''", "at least a second"},
 	} {

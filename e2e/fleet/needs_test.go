@@ -47,7 +47,7 @@ func coupledPair(t *testing.T) *office {
 	return o
 }
 
-// merge applies with the flags of docs/teams.md.
+// merge applies with all flags for an unattended rollout.
 func (o *office) merge(code int, flags ...string) harness.Answer {
 	o.T.Helper()
 	return o.apply(code, "@all", append([]string{"--ff-only", "--no-repeat", "--batch", "1", "--rollback-all"}, flags...)...)

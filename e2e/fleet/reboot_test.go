@@ -203,7 +203,8 @@ command "hang up" {
   run  = ["sh", "-c", "p=$$; until grep -q ^sshd /proc/$p/comm; do p=$(ps -o ppid= -p $p | tr -d ' '); done; kill $p"]
   undo = ["true"]
 }`)
-		harness.Says(t, f.on(0, "@web", rollingReboot...).Stdout, "Rebooted, and the checks passed: web1, web2, web3.")
+		harness.SaysAll(t, f.on(0, "@web", "apply", yes, "--reboot").Stdout, "The hosts of a group change and reboot one by one.",
+			"Confirmed by a new login: web1, web2, web3.", "Rebooted, and the checks passed: web1, web2, web3.")
 		f.rebooted("web1 web2 web3")
 
 		t.Log("a host that does not come back")

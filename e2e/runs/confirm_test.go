@@ -201,7 +201,7 @@ func TestConfirmWithinRefusesWhatItCannotKeep(t *testing.T) {
 	for _, c := range []struct{ flag, says string }{
 		{"--confirm-within=20", "--confirm-within 20: write a duration, like 30s or 5m"},
 		{"--confirm-within=-5s", "write a duration of at least a second, like 5m"},
-		{"--confirm-within=0s", "write a duration of at least a second, like 5m"},
+		{"--confirm-within=5ms", "write a duration of at least a second, like 5m"},
 		{"--confirm-within=soon", "--confirm-within soon: write a duration, like 30s or 5m"},
 	} {
 		harness.SaysAll(t, m.Golem(1, "apply", "--auto-approve", c.flag, machine.Site).Stderr, c.says)

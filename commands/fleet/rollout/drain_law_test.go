@@ -122,7 +122,7 @@ func (f *servedFleet) run() []*servedHost {
 	r := Rollout[*servedHost]{
 		Order: order, Hosts: f, Batches: order.Batches(f.size, func(h *servedHost) bool { return h.status != Done }),
 		IsBatched: f.size.IsSet(), MaxFailures: f.maxFailures, RollbackAll: f.rollbackAll,
-		Drainer: f.drainer, MayDrainLast: func(*servedHost) bool { return f.drainLast },
+		Pace: Pace{OneFirst: !f.size.IsSet() && f.direction == Forward}, Drainer: f.drainer, MayDrainLast: func(*servedHost) bool { return f.drainLast },
 	}
 	if f.migrations != nil {
 		r.Hosts, r.Migrations = f.migrations, f.migrations

@@ -66,12 +66,12 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # --ff-only needs the history
+          fetch-depth: 0 # golem needs the history to refuse an old commit
       - run: sh .github/setup.sh
         env:
           SSH_KEY: ${{ secrets.SSH_KEY }}
           AGE_KEY: ${{ secrets.AGE_KEY }}
-      - run: golem --on @all apply --auto-approve --ff-only --no-repeat --batch 1 --rollback-all --lock-timeout 5m
+      - run: golem --on @all apply --auto-approve --no-repeat --rollback-all --lock-timeout 5m
 
   status:
     if: github.event_name == 'schedule'
