@@ -82,7 +82,7 @@ func testThePagesFirstSteps(f *bootedFleet) {
 	web1 := f.hosts["web1"]
 	harness.NoError(f.t, os.WriteFile(f.Dir+"/web.hcl", []byte("name = \"first\"\nfile \"/etc/first\" { content = \"x\" }\n"), 0o644))
 	shown := f.paste("first steps", 3, "GOLEM_VAR_release=3")
-	harness.Says(f.t, shown, "Confirmed by a new login: web1, web2.")
+	harness.Says(f.t, shown, "One host of each group changes first: web1.")
 	web1.Holds("/etc/first", "x")
 	web1.Holds(shopPage, "<h1>Shop 1.0</h1>\n")
 }

@@ -90,7 +90,7 @@ func TestRollbackAfterAFailedRunGoesFurtherOnlyAtATerminal(t *testing.T) {
 	o.commit("app", "bad")
 	o.apply(0, pair)
 	o.commit("app", "fails")
-	o.apply(3, pair)
+	o.apply(3, pair, "--batch", "100%")
 	o.Write("hosts/web1/tree/etc/keys", "drift")
 	for range 2 {
 		harness.Says(t, o.there(0, "web1", "rollback", "--auto-approve").Stdout, "golem rollback --name web --to 1")

@@ -77,7 +77,9 @@ func TestARolloutStopsAfterTooManyFailures(t *testing.T) {
 		{three, "--batch 2", "web1=rolled_back web2=settled db1=skipped"},
 		{three, "--batch 1 --max-failures 1", "web1=rolled_back web2=settled db1=settled"},
 		{three, "--parallel 1 --max-failures 0", "web1=rolled_back web2=skipped db1=skipped"},
-		{three, "--parallel 1", "web1=rolled_back web2=settled db1=settled"},
+		{three, "--parallel 1", "web1=rolled_back web2=skipped db1=skipped"},
+		{"web2,web1,db1", "--parallel 1", "web2=settled web1=rolled_back db1=settled"},
+		{"web2,web1,db1", "--parallel 1 --max-failures 0", "web2=settled web1=rolled_back db1=skipped"},
 		{"web2,gone,db1", "--batch 1", "web2=settled gone=not_reached db1=skipped"},
 		{"web2,db1,gone", "--rollback-all", "web2=skipped db1=skipped gone=not_reached"},
 	} {

@@ -77,7 +77,8 @@ func TestATeamsJobTakesEachHostThroughItsScrolls(t *testing.T) {
 	merge := func(edit string) { w.sh(0, "ada", edit+"; git add -A; git commit -qm change; git push -q origin main") }
 	saw := func(want string) {
 		t.Helper()
-		if got := strings.Join(strings.Fields(w.sh(0, ".", "cat events; : >events")), " "); got != want {
+		// The hosts after the first one change together, so their events are sorted by host.
+		if got := strings.Join(strings.Fields(w.sh(0, ".", "head -n 2 events; tail -n +3 events | sort -s -t: -k2; : >events")), " "); got != want {
 			t.Errorf("the balancer saw %s, want %s", got, want)
 		}
 	}

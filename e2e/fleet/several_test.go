@@ -345,7 +345,7 @@ func TestOutputReadsAllOfAHostsScrolls(t *testing.T) {
 	})
 }
 
-// The texts and the keys are those that golem printed before it knew "scrolls".
+// The texts and the keys are those that golem printed before it knew "scrolls", and the note on the first host.
 func TestAnInventoryWithoutScrollsGivesTheReleasedPlansJSONAndExitCodes(t *testing.T) {
 	o := layered(t)
 	o.commit("app/main.hcl", `file "/etc/app" { content = "1\n" }`+"\n"+`check "command" { run = ["test", "!", "-e", "broken"] }`+"\npolicy {\n  retry { max_attempts = 1 }\n}\n",
@@ -357,9 +357,9 @@ func TestAnInventoryWithoutScrollsGivesTheReleasedPlansJSONAndExitCodes(t *testi
 		if got := strings.Join(slices.Sorted(maps.Keys(doc.Hosts[0])), " "); got != want || len(doc.Hosts) != 2 {
 			t.Errorf("%d hosts have the keys %s, want %s", len(doc.Hosts), got, want)
 		}
-		saysNot(t, a.Stdout, "\n  \"notes\":")
 	}
-	const want = "== web1, web2\ngolem plan · app · first revision\n\napp\n  + file:/etc/app  create\n      +1\n\nChecks\n  app  test ! -e broken succeeds\n\nPlan: 1 to create.\n\n"
+	const want = "== web1, web2\ngolem plan · app · first revision\n\napp\n  + file:/etc/app  create\n      +1\n\nChecks\n  app  test ! -e broken succeeds\n\nPlan: 1 to create.\n\n" +
+		"One host of each group changes first: web1. If it fails, golem skips the rest of its group.\n\n"
 	if got := o.want(2, "@all", "plan", "--detailed-exitcode").Stdout; got != want {
 		t.Errorf("the plan is\n%q, want\n%q", got, want)
 	}

@@ -40,7 +40,7 @@ file "/etc/one" {
   validate = ["sh", "-c", "echo 2031/01/02 03:04:05 [emerg] $$#$$: unknown word in $0 >&2; exit 1", "%s"]
 }
 `)
-	said := o.apply(3, "web1,web2,db1", "--quiet").Stdout
+	said := o.apply(3, "web1,web2,db1", "--quiet", "--batch", "100%").Stdout
 	harness.Says(t, said, "web1, web2 and db1, one, file:/etc/one: validate")
 	if n := strings.Count(said, "unknown word in /etc/one"); n != 2 {
 		t.Errorf("the error is told %d times, and not once in the report and once below the table:\n%s", n, said)

@@ -56,7 +56,8 @@ func (g *migrationGate[H]) Each(ctx context.Context, hosts []H, mayStart func(H)
 				waiting = append(waiting, h)
 				return false
 			}
-			if !mayStart(h) || g.skips(h, open) {
+			isSkipped := g.Status(h) == Pending && g.skips(h, open) // noted even if the host's group has stopped, too
+			if !mayStart(h) || isSkipped {
 				return false
 			}
 			started, running = append(started, h), append(running, open...)
