@@ -41,6 +41,15 @@ func (t *target) followsSSHDChange() bool {
 	return false
 }
 
+// confirmationNotes names the hosts whose plans announce a new login. The JSON of a plan lacks that sentence.
+func confirmationNotes(targets []*target) []string {
+	guarded := filter(targets, func(t *target) bool { return t.firstOutcome != nil && t.firstOutcome.GuardsLogin })
+	if len(guarded) == 0 {
+		return nil
+	}
+	return []string{"The run may cut the login off, so golem confirms it by a new login: " + joinNames(guarded) + "."}
+}
+
 // confirmHost runs golem confirm. It logs in anew, to prove that the host is still reachable.
 func (f *Fleet) confirmHost(ctx context.Context, t *target) {
 	hint := t.rollbackHint()

@@ -343,7 +343,7 @@ func (f *Fleet) showJSON() error {
 	if f.hasStarted() {
 		doc["run"] = f.origin.Run
 	}
-	if notes := slices.Concat(f.notes, healthNotes(f.hosts), drainDecisions(f.hosts), skippedScrolls(f.hosts)); len(notes) > 0 {
+	if notes := slices.Concat(f.notes, confirmationNotes(f.targets), healthNotes(f.hosts), drainDecisions(f.hosts), skippedScrolls(f.hosts)); len(notes) > 0 {
 		doc["notes"] = notes
 	}
 	steps := findNextSteps(f)

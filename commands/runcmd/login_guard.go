@@ -70,13 +70,14 @@ func loginAccount() *user.User {
 	return &user.User{Username: name, HomeDir: "/home/" + name}
 }
 
-// note says in p.Notes how the login is guarded. armErr is why the host cannot roll a run back by itself, or nil.
-func (guard loginGuard) note(p *plan.Plan, armErr error) {
+// announce tells the plan and the controller how the login is guarded. armErr is why the host cannot roll a run back by itself, or nil.
+func (guard loginGuard) announce(job *fleet.Job, p *plan.Plan, armErr error) {
 	if len(guard.risk.Subsystems) == 0 {
 		return
 	}
 	touches := "This run touches " + phrases.AndList(guard.risk.Subsystems)
 	if armErr == nil {
+		job.Outcome.GuardsLogin = true
 		p.Notes = append(p.Notes, fmt.Sprintf("%s, so golem confirms it by a new login. Without one, the host rolls the run back after %s.",
 			touches, plan.Lasting(fleet.DefaultConfirmWithin)))
 		return
@@ -85,7 +86,7 @@ func (guard loginGuard) note(p *plan.Plan, armErr error) {
 	if lack, ok := errors.AsType[*checks.NoSystemdError](armErr); ok {
 		why = lack.Why
 	}
-	p.Notes = append(p.Notes, fmt.Sprintf("%s. golem cannot confirm it by a new login, so a lock-out would stay: %s.", touches, why))
+	prependWarning(p, "login", fmt.Sprintf("%s. golem cannot confirm it by a new login, so a lock-out would stay: %s.", touches, why))
 }
 
 // previewLoginGuard says in a plan that no run follows what an apply would do about the login. Such a plan can be saved, and
@@ -95,7 +96,7 @@ func (pl *planner) previewLoginGuard(ctx context.Context, g goal, p *plan.Plan) 
 	if guard.closing != "" {
 		prependWarning(p, "login", "golem could not log in after this run: "+guard.closing+". So an apply is refused, unless it has --confirm-within 0.")
 	} else {
-		guard.note(p, checks.CanRollBack(pl.env.Host))
+		guard.announce(pl.env.Job, p, checks.CanRollBack(pl.env.Host))
 	}
 	return err
 }
@@ -113,9 +114,9 @@ func (pl *planner) guardLogin(ctx context.Context, journal *state.Journal, g goa
 	if err == nil {
 		err = apply.TestRollbackCopy(ctx, journal, pl.env.Host, confirm.Program)
 	}
-	if guard.note(p, err); err != nil {
+	if guard.announce(pl.env.Job, p, err); err != nil {
 		return nil, ctx.Err()
 	}
-	confirm.Risky, pl.env.Job.Outcome.GuardsLogin = guard.risk.Keys, true
+	confirm.Risky = guard.risk.Keys
 	return confirm, nil
 }

@@ -151,7 +151,7 @@ func TestACommitThatAPersonRolledBackReachesNoOtherHost(t *testing.T) {
 func TestThePlanSaysWhereNoLoginCanConfirmARun(t *testing.T) {
 	t.Parallel()
 	o := newOffice(t, "web1")
-	o.files("main.hcl", "variable \"v\" { default = 1 }\n"+`file "/etc/pam.d/extra" { content = "# ${var.v}\n" }`)
+	o.files("main.hcl", "name = \"pam\"\nvariable \"v\" { default = 1 }\n"+`file "/etc/pam.d/extra" { content = "# ${var.v}\n" }`)
 	const note = "This run touches PAM. golem cannot confirm it by a new login, so a lock-out would stay: this is a file tree"
 	harness.Says(t, o.want(0, "web1", "plan").Stdout, note)
 	harness.Says(t, o.want(0, "web1", "plan", "--json").Stdout, note)

@@ -56,7 +56,9 @@ func TestALockOutUndoesItselfWithNoFlag(t *testing.T) {
 	t.Log("a saved plan that changes sshd is confirmed")
 	h.declare(sshdDropIn("MaxAuthTries 5"))
 	harness.Says(t, h.fleet.on(0, "host1", "plan", "--out", "saved").Stdout, "This run touches sshd, so golem confirms it by a new login.")
-	if logins := h.countLogins(func() { harness.Says(t, h.apply(0, "--json", "saved"), `"confirmed": true`) }); logins != 2 {
+	if logins := h.countLogins(func() {
+		harness.SaysAll(t, h.apply(0, "--json", "saved"), `"confirmed": true`, "by a new login: host1.")
+	}); logins != 2 {
 		t.Errorf("golem logs in %d times", logins)
 	}
 
