@@ -231,7 +231,7 @@ func (e *outdatedCheckoutError) Error() string {
 // Hint says how to update the checkout.
 func (e *outdatedCheckoutError) Hint() string {
 	if e.isAncestor {
-		return e.advice + "; to go back on purpose, apply with --ff-only=false"
+		return e.advice + "; if the older commit is meant, apply with --ff-only=false"
 	}
 	return e.advice + "; if this is meant, as after a rewritten branch, apply once without --ff-only"
 }

@@ -34,6 +34,13 @@ func sshdDropIn(text string) string {
 		`service "ssh" { reload_on = ["file:/etc/ssh/sshd_config.d/*"] }` + "\n"
 }
 
+const deniedByAnEdit = `line "deny" {
+  path = "/etc/ssh/sshd_config"
+  line = "DenyUsers deploy"
+}
+service "ssh" { reload_on = ["line:/etc/ssh/sshd_config"] }
+`
+
 const closedFirewall = `file "/etc/closed.nft" {
   content = "table inet closed {\n chain input {\n  type filter hook input priority 0\n  tcp dport 22 tcp flags syn reject with tcp reset\n }\n}\n"
 }
@@ -67,9 +74,10 @@ func TestALockOutUndoesItselfWithNoFlag(t *testing.T) {
 	for blocks, why := range map[string]string{
 		sshdDropIn("AllowUsers deploi"):                  `sshd would refuse deploy, because AllowUsers is "deploi"`,
 		sshdDropIn("Match User deploy\n  MaxSessions 0"): `MaxSessions is "0"`,
-		sshdDropIn("Port 2222"):                          "sshd would no longer listen on port 22",
-		`user "deploy" { expires = "2000-01-01" }`:       "it closes the account deploy",
-		`service "ssh" { state = "stopped" }`:            "it stops sshd",
+		deniedByAnEdit:                             `DenyUsers is "deploy"`,
+		sshdDropIn("Port 2222"):                    "sshd would no longer listen on port 22",
+		`user "deploy" { expires = "2000-01-01" }`: "it closes the account deploy",
+		`service "ssh" { state = "stopped" }`:      "it stops sshd",
 	} {
 		h.declare(blocks)
 		harness.SaysAll(t, h.apply(3), why, "--confirm-within 0")
