@@ -53,7 +53,11 @@ func (e *engine) armRollback(ctx context.Context) error {
 		return errors.Join(err, checks.Disarm(context.WithoutCancel(ctx), e.Host, armed.Unit, true), e.Journal.Unpin())
 	}
 	e.record.pendingRollback = armed
-	e.events.emit(Event{Type: "armed", Message: fmt.Sprintf("rolled back unless you confirm within %s", plan.Lasting(c.Within))})
+	condition := "you confirm"
+	if c.Risky != nil {
+		condition = "golem can log in again"
+	}
+	e.events.emit(Event{Type: "armed", Message: fmt.Sprintf("rolled back unless %s within %s", condition, plan.Lasting(c.Within))})
 	return nil
 }
 
