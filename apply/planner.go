@@ -97,8 +97,7 @@ func (pl *planner) planOnce(ctx context.Context) error {
 		return err
 	}
 	declared := pl.selectedGlyphs(picks)
-	warnings, err := pl.checkNewAddresses(ctx, w, declared, snap)
-	if err != nil {
+	if err := pl.checkNewAddresses(ctx, w, declared, snap); err != nil {
 		return err
 	}
 	if pl.Saved == nil { // a saved plan must be applied with the data that it was made from
@@ -106,11 +105,7 @@ func (pl *planner) planOnce(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := pl.buildPlan(ctx, w, snap, target); err != nil {
-		return err
-	}
-	pl.warn(warnings...)
-	return nil
+	return pl.buildPlan(ctx, w, snap, target)
 }
 
 // selectedGlyphs returns the declared glyphs that this run applies.
@@ -122,9 +117,9 @@ func (pl *planner) selectedGlyphs(picks plan.Picks) []*scrolls.Glyph {
 }
 
 // checkNewAddresses downloads each source that has a new URL and an old checksum. A rollback downloads none.
-func (pl *planner) checkNewAddresses(ctx context.Context, w *port.World, declared []*scrolls.Glyph, snap *state.Snapshot) ([]port.Warning, error) {
+func (pl *planner) checkNewAddresses(ctx context.Context, w *port.World, declared []*scrolls.Glyph, snap *state.Snapshot) error {
 	if pl.Back != nil || len(declared) == 0 {
-		return nil, nil
+		return nil
 	}
 	usual := w.Timeout
 	defer func() { w.Timeout = usual }()

@@ -16,7 +16,7 @@ type Doubt struct {
 	Glyph *scrolls.Glyph // nil if the warning is about no single glyph
 }
 
-// Doubts returns the warnings of the load, and those about empty variable files, about a shell's words in a list, and about
+// Doubts returns the warnings of the load, and those about empty variable files, about shell lines, and about
 // triggers that watch nothing, miss a change, or precede the command that they watch.
 // applied holds the managed glyphs of all scrolls on the host.
 func Doubts(s *scrolls.Scroll, applied []state.Applied) []Doubt {
@@ -31,19 +31,8 @@ func Doubts(s *scrolls.Scroll, applied []state.Applied) []Doubt {
 	for _, w := range s.Warnings {
 		all = append(all, Doubt{PlacedProblem: w})
 	}
-	all = append(all, shellWordDoubts(s)...)
-	inModule := map[string]bool{}
-	for _, leaf := range s.Leaves {
-		inModule[leaf.Path] = leaf.InModule
-	}
-	var declared []declaredTrigger
-	for _, g := range s.Glyphs() {
-		for _, t := range port.TriggersOf(g) {
-			if !slices.Contains(g.Secret, t.Argument()) {
-				declared = append(declared, declaredTrigger{t, g, inModule[g.Leaf]})
-			}
-		}
-	}
+	all = append(all, shellLineDoubts(s)...)
+	declared := declaredTriggers(s)
 	if len(declared) == 0 {
 		return all
 	}
@@ -64,6 +53,22 @@ type declaredTrigger struct {
 	port.Trigger
 	glyph      *scrolls.Glyph
 	isInModule bool
+}
+
+// declaredTriggers returns the triggers of a scroll, except the sensitive ones.
+func declaredTriggers(s *scrolls.Scroll) (declared []declaredTrigger) {
+	inModule := map[string]bool{}
+	for _, leaf := range s.Leaves {
+		inModule[leaf.Path] = leaf.InModule
+	}
+	for _, g := range s.Glyphs() {
+		for _, t := range port.TriggersOf(g) {
+			if !slices.Contains(g.Secret, t.Argument()) {
+				declared = append(declared, declaredTrigger{t, g, inModule[g.Leaf]})
+			}
+		}
+	}
+	return declared
 }
 
 func (t declaredTrigger) doubt(summary, detail string) Doubt {

@@ -86,14 +86,58 @@ func (k *knownKeys) whyUnmatched(t declaredTrigger, text string) string {
 		return ""
 	}
 	detail := fmt.Sprintf("No glyph has the key %q, so %s never fires for it.", text, t.Argument())
-	nearest := k.suggestKey(text, t.glyph.Key)
-	if dir := triggers.PathOf(scrolls.Key(text)); k.paths[dir] && triggers.PathOf(scrolls.Key(nearest)) != dir {
-		nearest = dir
-	}
+	nearest := k.suggestEntry(t, text)
 	if nearest == "" {
 		return detail + " Declare that glyph, or remove the key."
 	}
 	return detail + fmt.Sprintf(" Did you mean %q?", nearest)
+}
+
+// suggestEntry returns the key or the path that an unknown key of t probably meant, or "".
+func (k *knownKeys) suggestEntry(t declaredTrigger, text string) string {
+	nearest := k.suggestKey(text, t.glyph.Key)
+	if dir := triggers.PathOf(scrolls.Key(text)); k.paths[dir] && triggers.PathOf(scrolls.Key(nearest)) != dir {
+		return dir
+	}
+	return nearest
+}
+
+// unmatchedTriggers returns, by glyph, a harm for each trigger with an exact key that nothing declares. Another scroll of the
+// host may declare the key before it is applied, so there is no such harm beside one.
+func unmatchedTriggers(s *scrolls.Scroll, applied []state.Applied) map[scrolls.Key][]port.Harm {
+	declared := declaredTriggers(s)
+	isRevision := len(declared) > 0 && declared[0].glyph.At.Filename == ""
+	if len(declared) == 0 || s.HasSiblings || isRevision {
+		return nil
+	}
+	known, all := collectKnownKeys(s, applied), map[scrolls.Key][]port.Harm{}
+	for _, t := range declared {
+		var unknown, corrected, rest []string
+		for _, text := range port.Strings(t.glyph.Attrs, t.Argument()) {
+			if triggers.IsPath(text) || port.IsPattern(text) || known.whyUnmatched(t, text) == "" {
+				corrected, rest = append(corrected, scrolls.Quote(text)), append(rest, scrolls.Quote(text))
+			} else if unknown = append(unknown, text); known.suggestEntry(t, text) != "" {
+				corrected = append(corrected, scrolls.Quote(known.suggestEntry(t, text)))
+			}
+		}
+		if unknown == nil {
+			continue
+		}
+		line := func(entries []string) string { return t.Argument() + " = [" + strings.Join(entries, ", ") + "]" }
+		h := port.Harm{
+			Argument: t.Argument(), What: fmt.Sprintf("no glyph has the key %q, so %s never fires for it", unknown[0], t.Argument()),
+			Cures: []string{line(corrected)}, Where: "in this block, or declare that glyph",
+		}
+		if len(rest) > 0 {
+			h.Cures = slices.Compact(append(h.Cures, line(rest)))
+		} else if len(corrected) == 0 {
+			h.Cures, h.Where = nil, "declare that glyph, or remove "+t.Argument()
+		}
+		if !slices.ContainsFunc(all[t.glyph.Key], func(other port.Harm) bool { return other.What == h.What }) { // leaves may share the glyph
+			all[t.glyph.Key] = append(all[t.glyph.Key], h)
+		}
+	}
+	return all
 }
 
 // mayContain reports whether text watches a known key, or one that a pattern or a skipped block may declare.

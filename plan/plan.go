@@ -109,6 +109,7 @@ type Plan struct {
 
 	sharedKeys     map[scrolls.Key]*sharedKey // nil if there is none
 	sharesByLeaf   map[string][]*Share
+	newSourceCount int  // the Updates that are shown as changes, for their new URLs
 	changesHolders bool // the scroll begins or stops to share a key with another scroll
 
 	isDeclaredBefore func(key, other scrolls.Key) bool // see port.World.Before
@@ -283,7 +284,8 @@ func (p *Plan) Terse() *Plan {
 // Empty reports whether the run has no steps, cleanup, recovery, triggers or checks. It may still have Updates.
 func (p *Plan) Empty() bool {
 	acts := func(t *port.Turn) bool { return t.Step != nil || t.Postpone }
-	hasSteps := p.changesHolders || p.restoresData() || slices.ContainsFunc(p.Leaves, func(l *Leaf) bool { return slices.ContainsFunc(l.Turns, acts) })
+	changesRecords := p.changesHolders || p.newSourceCount > 0
+	hasSteps := changesRecords || p.restoresData() || slices.ContainsFunc(p.Leaves, func(l *Leaf) bool { return slices.ContainsFunc(l.Turns, acts) })
 	// Merely dropping a by-product from the journal can wait for a run that has other work.
 	hasCleanup := slices.ContainsFunc(p.Wave, func(t *port.Turn) bool { return t.Acts || !t.ByProduct() })
 	hasRecovery := p.Recovers != nil && !p.Recovers.affectsOnlyOtherScrolls()

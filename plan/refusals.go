@@ -8,6 +8,7 @@ import (
 
 	"golem/reconcilers/port"
 	"golem/scrolls"
+	"golem/state"
 )
 
 // A Refusal is the error of a leaf in which a glyph would do a harm. Its texts have no secret.
@@ -15,6 +16,8 @@ type Refusal struct {
 	port.Harm
 	at     scrolls.Place
 	scroll *scrolls.Scroll
+	// mistake is the summary of a scrolls.Mistake, if that is the reason.
+	mistake string
 }
 
 func (r *Refusal) Error() string { return "refuse " + string(r.Key) + ": " + r.What }
@@ -26,8 +29,20 @@ func (r *Refusal) Hint() string { return r.Advice() }
 func (r *Refusal) Unwrap() error { return r.scroll.Diagnose(r.problem()) }
 
 func (r *Refusal) problem() scrolls.PlacedProblem {
-	detail := string(r.Key) + ": " + r.What + ".\n\nWrite" + strings.TrimPrefix(r.Advice(), "write")
-	return scrolls.PlacedProblem{At: r.at, Problem: scrolls.Problem{Attr: r.Argument, Summary: "Refused", Detail: detail}}
+	p := scrolls.PlacedProblem{At: r.at, NoSnippet: r.mistake != "", Problem: scrolls.Problem{Attr: r.Argument, Summary: "Refused"}}
+	p.Detail = string(r.Key) + ": " + r.What + ".\n\n" + adviceSentence(r.Harm)
+	if r.Key == "" {
+		p.Summary, p.Detail = r.mistake, port.Sentence(errors.New(r.What))+"\n\n"+adviceSentence(r.Harm)
+	}
+	return p
+}
+
+// adviceSentence returns a harm's advice with a capital letter.
+func adviceSentence(h port.Harm) string {
+	if len(h.Cures) == 0 {
+		return port.Sentence(errors.New(h.Advice()))
+	}
+	return "Write" + strings.TrimPrefix(h.Advice(), "write")
 }
 
 // IsRefusal reports whether err is, or has, a Refusal.
@@ -63,7 +78,7 @@ func refusalsIn(err error) (all []*Refusal) {
 
 func newRefusal(s *scrolls.Scroll, secrets *scrolls.Secrets, g *scrolls.Glyph, h port.Harm) *Refusal {
 	hide := func(text string) string { return validUTF8(secrets.Redact(text, g.Key)) }
-	h.Key, h.What, h.Left, h.Cures = g.Key, hide(h.What), hide(h.Left), slices.Clone(h.Cures)
+	h.Key, h.What, h.Left, h.Where, h.Cures = g.Key, hide(h.What), hide(h.Left), hide(h.Where), slices.Clone(h.Cures)
 	for i, cure := range h.Cures {
 		h.Cures[i] = hide(cure)
 	}
@@ -91,16 +106,23 @@ func writtenHarms(g *scrolls.Glyph) []port.Harm {
 
 // harmsInText returns the harms that g would do on any host.
 func harmsInText(g *scrolls.Glyph) []port.Harm {
-	return append(exposedSecrets(g), writtenHarms(g)...)
+	all := append(exposedSecrets(g), writtenHarms(g)...)
+	if kind := port.KindOf(g.Kind); kind != nil && kind.HarmsInText != nil {
+		all = append(all, kind.HarmsInText(g)...)
+	}
+	return all
 }
 
 // RefuseText returns a diagnostic for each harm that the scroll's text shows, or nil. golem validate asks it, since every glyph is
-// new on a new host.
-func RefuseText(s *scrolls.Scroll) error {
+// new on a new host. applied holds the managed glyphs of all scrolls on the host, if those are known.
+func RefuseText(s *scrolls.Scroll, applied ...state.Applied) error {
 	var all []scrolls.PlacedProblem
-	secrets := &scrolls.Secrets{}
+	for _, m := range s.Mistakes {
+		all = append(all, refuseMistake(s, "", m).problem())
+	}
+	secrets, unmatched := &scrolls.Secrets{}, unmatchedTriggers(s, applied)
 	for _, g := range s.Glyphs() {
-		for _, h := range harmsInText(g) {
+		for _, h := range append(harmsInText(g), unmatched[g.Key]...) {
 			addGlyphSecrets(secrets, g)
 			all = append(all, newRefusal(s, secrets, g, h).problem())
 		}
@@ -130,24 +152,53 @@ func (pl *planner) refuseHarms() error {
 	if pl.Back != nil {
 		return nil
 	}
-	refused := pl.refuseRenames()
+	refused, unmatched := append(pl.refuseRenames(), pl.refuseMistakes()...), unmatchedTriggers(pl.Scroll, pl.snap.Applied)
 	for _, leaf := range pl.plan.Leaves {
 		for _, t := range leaf.Turns {
+			if atEnd := TypeOfRequest(t.Request).HarmsAtEnd; atEnd != nil && len(t.Set) > 0 {
+				t.Harms = append(t.Harms, atEnd(pl.World, t)...)
+			}
 			refused = append(refused, pl.refuseRemovals(t)...)
 			for _, g := range t.Set {
 				g = pl.withLaterMarks(g)
-				for _, h := range harmsOf(t, g) {
-					switch r := newRefusal(pl.Scroll, pl.plan.secrets, g, h); {
-					case pl.causes(t, g, h):
-						refused = append(refused, r)
-					case h.Left != "":
-						pl.plan.LeftHarms = append(pl.plan.LeftHarms, r.Harm)
+				for _, h := range unmatched[g.Key] {
+					if t.CreatesOrChanges(g.Key) || pl.changesArgument(g, h.Argument) {
+						refused = append(refused, newRefusal(pl.Scroll, pl.plan.secrets, g, h))
 					}
+				}
+				for _, h := range harmsOf(t, g) {
+					refused = append(refused, pl.refuseHarm(t, g, h))
 				}
 			}
 		}
 	}
 	return errors.Join(refused...)
+}
+
+// refuseHarm returns a Refusal if the run would certainly cause a harm of g. Otherwise it returns nil, and the harm may become a
+// warning, or one of Plan.LeftHarms.
+func (pl *planner) refuseHarm(t *port.Turn, g *scrolls.Glyph, h port.Harm) error {
+	r := newRefusal(pl.Scroll, pl.plan.secrets, g, h)
+	switch {
+	case h.IsDoubtful && !pl.causes(t, g, h):
+	case h.IsDoubtful:
+		message := port.Sentence(errors.New(r.What))
+		if len(r.Cures) == 0 || !strings.Contains(r.Cures[0], "\n") {
+			message += " " + port.Sentence(errors.New(strings.TrimSuffix(r.ShortAdvice(), ", and apply")))
+		}
+		pl.plan.Warnings = append(pl.plan.Warnings, Warning{t.Leaf, string(g.Key), h.Argument, message})
+	case pl.causes(t, g, h):
+		return r
+	case h.Left != "":
+		pl.plan.LeftHarms = append(pl.plan.LeftHarms, r.Harm)
+	}
+	return nil
+}
+
+// changesArgument reports whether the scroll has edited a list of texts in an applied glyph, which needs no step.
+func (pl *planner) changesArgument(g *scrolls.Glyph, name string) bool {
+	old := pl.applied[g.Key]
+	return old != nil && pl.editedGlyphs[g.Key] != nil && !slices.Equal(port.Strings(old.Glyph.Attrs, name), port.Strings(g.Attrs, name))
 }
 
 // refuseRemovals returns a Refusal for each harm of a glyph that t removes. Nothing stops a destroy.

@@ -32,6 +32,7 @@ func (pl *planner) listJournalUpdates() {
 	pl.findNewClaims()
 	pl.describeHolderChanges()
 	pl.classifySharedKeys()
+	pl.describeNewSources()
 	for key := range pl.plan.unchangedKeys {
 		pl.plan.unchangedCount++
 		if g := pl.editedGlyphs[key]; g != nil {

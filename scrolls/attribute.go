@@ -158,7 +158,7 @@ func (r *glyphReader) hashFileAttr(g *Glyph, attr *hclsyntax.Attribute, spec *At
 		r.log.fail("Source cannot be read", fmt.Sprintf("%s: %s.", quoteUnlessSecret(name, "The file", secret), err), attr.Expr.Range())
 		return
 	}
-	r.warnOfCRSource(answer, name, secret, attr.Expr.Range())
+	r.noteCRSource(answer, name, secret, attr.Expr.Range())
 	sum, size := answer.Files[0].SHA256, answer.Files[0].Size
 	r.files.digest.addSum("file", r.exprs.digestName(name), sum)
 	ref := map[string]any{"path": name, "sha256": sum, "size": json.Number(strconv.FormatInt(size, 10))}

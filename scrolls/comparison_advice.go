@@ -45,32 +45,37 @@ func respelled(fact string, actual, compared cty.Value) string {
 }
 
 // spellingAdvice words the warning about a fact that is compared with another tool's spelling of its value.
-func (j *comparisonJudge) spellingAdvice(c comparison, s sides, given cty.Value, meant string) string {
-	fact := referenceIn(c.subject)
-	advice := fmt.Sprintf("Write %q instead.", meant)
-	if line := j.corrected(c, s); line != "" {
-		advice = "Write " + line + "."
+func (j *comparisonJudge) spellingAdvice(c comparison, s sides, given cty.Value, meant string) verdict {
+	v := verdict{
+		what: fmt.Sprintf("%s is never %s: golem spells that %q", referenceIn(c.subject), quoteBriefly(given.AsString()), meant),
+		cure: j.corrected(c, s),
+		// CentOS Stream has "9" where AlmaLinux has "9.4", and one scroll may serve both.
+		isDoubtful: factOf(c.subject) == "os.version_id" && j.osID != "debian" && j.osID != "ubuntu",
 	}
-	return fmt.Sprintf("%s is never %s: golem spells that %q. %s", fact, quoteBriefly(given.AsString()), meant, advice)
+	if v.cure == "" {
+		v.cure, v.where = strconv.Quote(meant), "instead"
+	}
+	return v
 }
 
 // typeAdvice words the warning about a text that is compared with a number or a bool. It shows no value but the
 // comparison's own constants, and not even those beside a sensitive value.
-func (j *comparisonJudge) typeAdvice(c comparison, s sides, other cty.Value) string {
-	subject := cmp.Or(referenceIn(c.subject), "The value")
-	problem := fmt.Sprintf("%s is %s, so it never equals %s.", subject, describeType(s.subject.Type()), describeType(other.Type()))
+func (j *comparisonJudge) typeAdvice(c comparison, s sides, other cty.Value) verdict {
+	subject := cmp.Or(referenceIn(c.subject), "the value")
+	problem := fmt.Sprintf("%s is %s, so it never equals %s", subject, describeType(s.subject.Type()), describeType(other.Type()))
 	if v := j.untypedVariable(c.subject, s.subject, other.Type()); v != nil {
-		return fmt.Sprintf("%s A variable without a type takes --var and GOLEM_VAR_ as a string. Write type = %s in variable %q.",
-			problem, other.Type().FriendlyName(), v.name)
+		return verdict{
+			what: problem + "; a variable without a type takes --var and GOLEM_VAR_ as a string",
+			cure: "type = " + other.Type().FriendlyName(), where: fmt.Sprintf("in variable %q", v.name),
+		}
 	}
 	if line := j.corrected(c, s); line != "" && !s.isSecret {
-		return problem + " Write " + line + "."
+		return verdict{what: problem, cure: line}
 	}
-	operand := cmp.Or(referenceIn(c.subject), "…")
-	if s.subject.Type() == cty.String {
-		return fmt.Sprintf("%s Compare it with a string, or write to%s(%s).", problem, other.Type().FriendlyName(), operand)
+	return verdict{
+		what: problem, cure: fmt.Sprintf("to%s(%s)", other.Type().FriendlyName(), cmp.Or(referenceIn(c.subject), "…")),
+		where: fmt.Sprintf("in place of %s, or compare it with %s", subject, describeType(s.subject.Type())),
 	}
-	return fmt.Sprintf("%s Compare it with %s, or write tostring(%s).", problem, describeType(s.subject.Type()), operand)
 }
 
 // untypedVariable returns the root's variable that expr consists of, if that has a string only for lack of the given type.

@@ -18,14 +18,14 @@ func (s sides) isCollection(c comparison) bool {
 	return false
 }
 
-// whyCollectionDiffers returns the warning about a list, a set or a map that is compared with a literal, or "".
-func (j *comparisonJudge) whyCollectionDiffers(c comparison, s sides) string {
+// whyCollectionDiffers returns the verdict on a list, a set or a map that is compared with a literal.
+func (j *comparisonJudge) whyCollectionDiffers(c comparison, s sides) verdict {
 	t, literal := s.subject.Type(), s.others[0]
 	if !t.IsCollectionType() {
-		return ""
+		return verdict{}
 	}
 	if meant := convertedLike(s.subject, literal); j.hasOpenType(c.subject) && (meant == cty.NilVal || !meant.RawEquals(s.subject)) {
-		return ""
+		return verdict{}
 	}
 	sort, marks := "list", "brackets"
 	if t.IsSetType() {
@@ -33,13 +33,13 @@ func (j *comparisonJudge) whyCollectionDiffers(c comparison, s sides) string {
 	} else if t.IsMapType() {
 		sort, marks = "map", "braces"
 	}
-	subject, operand := "The value", "…"
+	subject, operand := "the value", "…"
 	if reference := referenceIn(c.subject); reference != "" {
 		subject, operand = reference, reference
 	}
-	problem := fmt.Sprintf("%s is a %s, so it never equals a literal in %s.", subject, sort, marks)
+	problem := fmt.Sprintf("%s is a %s, so it never equals a literal in %s", subject, sort, marks)
 	if literal.LengthInt() == 0 {
-		return fmt.Sprintf("%s Write length(%s) %s 0.", problem, operand, c.operator)
+		return verdict{what: problem, cure: fmt.Sprintf("length(%s) %s 0", operand, c.operator)}
 	}
-	return fmt.Sprintf("%s Put to%s(…) around the literal.", problem, sort)
+	return verdict{what: problem, cure: "to" + sort + "(…)", where: "around the literal"}
 }

@@ -99,15 +99,28 @@ type comparisonSite struct {
 	at     hcl.Range
 }
 
-// A comparisonLog has the verdict on each comparison of a load: the detail of its warning, or "" if the comparison could
-// hold at least once. So a comparison in a loop over values of mixed types gets no warning.
-type comparisonLog map[comparisonSite]string
+// A verdict says why a comparison does not hold. It is zero if the comparison can hold.
+type verdict struct {
+	what, cure, where string // as in Mistake
+	// isDoubtful is true if the comparison may hold on another host, or with other variables.
+	isDoubtful bool
+}
+
+// A judgedSite has the verdict on a comparison, and the expressions that have evaluated the comparison.
+type judgedSite struct {
+	verdict
+	origins []origin
+}
+
+// A comparisonLog has the verdict on each comparison of a load. It is zero if the comparison could hold at least once. So a
+// comparison in a loop over values of mixed types gets no warning.
+type comparisonLog map[comparisonSite]judgedSite
 
 // warn records the warnings. Call it when the load has evaluated all expressions.
 func (all comparisonLog) warn(log *problemLog) {
-	for site, detail := range all {
-		if detail != "" {
-			log.warn("Comparison cannot hold", detail, site.at)
+	for site, v := range all {
+		if v.what != "" {
+			log.warnOf(Mistake{At: site.at, Summary: "Comparison cannot hold", What: v.what, Cure: v.cure, Where: v.where}, !v.isDoubtful, v.origins...)
 		}
 	}
 }
@@ -115,6 +128,7 @@ func (all comparisonLog) warn(log *problemLog) {
 // A comparisonJudge judges the comparisons of one expression.
 type comparisonJudge struct {
 	module *scope
+	osID   any // the fact os.id
 	// isTemplate is true for a template, whose variables have no declared types.
 	isTemplate  bool
 	source      []byte // of the expression's file
@@ -129,7 +143,8 @@ func (e *evaluator) judgeComparisons(expr hcl.Expression, ctx *hcl.EvalContext, 
 	if !isSyntax {
 		return
 	}
-	j := comparisonJudge{module: e.module, isTemplate: template != nil, source: template}
+	system, _ := e.opts.Facts["os"].(map[string]any)
+	j := comparisonJudge{module: e.module, osID: system["id"], isTemplate: template != nil, source: template}
 	_ = hclsyntax.VisitAll(node, func(n hclsyntax.Node) hcl.Diagnostics {
 		if c, ok := asComparison(n); ok {
 			j.comparisons = append(j.comparisons, c)
@@ -144,34 +159,38 @@ func (e *evaluator) judgeComparisons(expr hcl.Expression, ctx *hcl.EvalContext, 
 	for _, c := range j.comparisons {
 		site := comparisonSite{e.module, c.at}
 		site.at.Filename = shown
-		if detail, isJudged := e.comparisons[site]; isJudged && detail == "" {
+		known, isKnown := e.comparisons[site]
+		if isKnown && known.what == "" {
 			continue
 		}
 		pure := withoutFunctions(ctx) // a function that reads a file would record that input again
 		pure.Functions = pureFunctions()
-		if detail, isJudged := j.judge(c, pure); isJudged {
-			e.comparisons[site] = detail
+		if v, isJudged := j.judge(c, pure); isJudged {
+			if from := (origin{module: e.module, at: e.current}); v.what != "" && !slices.Contains(known.origins, from) {
+				known.origins = append(known.origins, from)
+			}
+			e.comparisons[site] = judgedSite{v, known.origins}
 		}
 	}
 }
 
-// judge returns the warning about a comparison, or "" if it can hold. isJudged is false if no evaluation has told.
-func (j *comparisonJudge) judge(c comparison, ctx *hcl.EvalContext) (detail string, isJudged bool) {
+// judge returns the verdict on a comparison. isJudged is false if no evaluation has told.
+func (j *comparisonJudge) judge(c comparison, ctx *hcl.EvalContext) (v verdict, isJudged bool) {
 	loops := slices.DeleteFunc(slices.Clone(j.loops), func(loop *hclsyntax.ForExpr) bool {
 		return !loop.Range().ContainsOffset(c.at.Start.Byte) || loop.CollExpr.Range().ContainsOffset(c.at.Start.Byte)
 	})
 	tries := 0
 	for inner := range loopContexts(loops, ctx) {
 		if s, ok := c.evaluate(inner); ok {
-			detail, isJudged = j.whyNeverHolds(c, s, loops, inner), true
+			v, isJudged = j.whyNeverHolds(c, s, loops, inner), true
 		} else if s.isCollection(c) {
-			detail, isJudged = j.whyCollectionDiffers(c, s), true
+			v, isJudged = j.whyCollectionDiffers(c, s), true
 		}
-		if tries++; (isJudged && detail == "") || tries == maxComparisonTries {
+		if tries++; (isJudged && v.what == "") || tries == maxComparisonTries {
 			break
 		}
 	}
-	return detail, isJudged
+	return v, isJudged
 }
 
 // loopContexts yields a context for each combination of the elements of nested loops.
@@ -199,10 +218,10 @@ func loopContexts(loops []*hclsyntax.ForExpr, ctx *hcl.EvalContext) iter.Seq[*hc
 	}
 }
 
-// whyNeverHolds returns the warning about one evaluation of a comparison, or "". loops are those around the comparison.
-func (j *comparisonJudge) whyNeverHolds(c comparison, s sides, loops []*hclsyntax.ForExpr, ctx *hcl.EvalContext) string {
+// whyNeverHolds returns the verdict on one evaluation of a comparison. loops are those around the comparison.
+func (j *comparisonJudge) whyNeverHolds(c comparison, s sides, loops []*hclsyntax.ForExpr, ctx *hcl.EvalContext) verdict {
 	if isTypeTest := len(c.other.Variables()) > 0 && sameReferences(c.subject, c.other); isTypeTest { // like x == tostring(x)
-		return ""
+		return verdict{}
 	}
 	hasOpenType := j.hasOpenType(c.subject) || j.hasOpenType(c.other) ||
 		slices.ContainsFunc(loops, func(loop *hclsyntax.ForExpr) bool { return j.hasOpenType(loop.CollExpr) })
@@ -222,10 +241,24 @@ func (j *comparisonJudge) whyNeverHolds(c comparison, s sides, loops []*hclsynta
 			continue
 		}
 		if failsByTypeAlone := meant != cty.NilVal && meant.RawEquals(s.subject); failsByTypeAlone || !mayHold {
-			return j.typeAdvice(c, s, other)
+			v := j.typeAdvice(c, s, other)
+			v.isDoubtful = !failsByTypeAlone && (j.mayChangeType(c.subject, meant) || j.mayChangeType(c.other, meant))
+			return v
 		}
 	}
-	return ""
+	return verdict{}
+}
+
+// mayChangeType reports whether other variables may give expr another type, as "auto" does to an untyped variable whose default
+// is 4. A computed value counts only if the comparison's other side has no form in its type, so that meant is cty.NilVal.
+func (j *comparisonJudge) mayChangeType(expr hcl.Expression, meant cty.Value) bool {
+	return slices.ContainsFunc(expr.Variables(), func(reference hcl.Traversal) bool {
+		root, name := splitReference(reference)
+		if v := j.variable(name); root == "var" && v != nil {
+			return v.typ.HasDynamicTypes()
+		}
+		return root != "host" && root != "data" && meant == cty.NilVal
+	})
 }
 
 // alsoCompares reports whether the expression compares the subject of c with value too, as in x == true || x == "true".

@@ -34,7 +34,7 @@ func TestAComparisonThatCannotHoldGetsAWarningWithWhatToWrite(t *testing.T) {
 		`contains(["11", 12], host.os.version_id)`:               `Write contains(["11", "12"], host.os.version_id).`,
 		`host.os.id == "ubuntu" && host.os.version_id == 22`:     `Write host.os.version_id == "22".`,
 		`host.cpus == "4"`:                                       `Write host.cpus == 4.`,
-		`host.booted == "yes"`:                                   `Compare it with a bool`,
+		`host.booted == "yes"`:                                   `compare it with a bool`,
 		`var.port == "80"`:                                       `Write var.port == 80.`,
 		`var.port == host.os.version_id`:                         `tonumber(host.os.version_id)`,
 		`[for p in [80, 443] : p if p == "80"]`:                  `Write p == 80.`,
@@ -47,8 +47,8 @@ func TestAComparisonThatCannotHoldGetsAWarningWithWhatToWrite(t *testing.T) {
 		`host.os.version_id == "12.5"`:                           `Write host.os.version_id == "12".`,
 		`var.names == []`:                                        `Write length(var.names) == 0.`,
 		`{} != tomap({ a = var.port })`:                          `Write length(…) != 0.`,
-		`toset(var.names) == ["a"]`:                              `Put toset(…) around the literal.`,
-		`var.pin == 1234`:                                        `Compare it with a string, or write tonumber(var.pin).`,
+		`toset(var.names) == ["a"]`:                              `Write toset(…) around the literal.`,
+		`var.pin == 1234`:                                        `Write tonumber(var.pin) in place of var.pin, or compare it with a string.`,
 		`host.os.version_id == "11" || host.os.version_id == 12`: `Write host.os.version_id == "12".`,
 	} {
 		wantMessage(t, withCondition(condition), "Warning: Comparison cannot hold…main.hcl line 1…"+want, onDebian)

@@ -35,6 +35,7 @@ type evaluator struct {
 	hasStandIns bool // a secret is postponed (see stand_ins.go)
 	passedPaths []*passedPath
 	comparisons comparisonLog
+	current     hcl.Range // the expression of the scroll that eval is in
 	// templateFailures has the errors in template files, by the text that templatefile returned for them.
 	templateFailures map[string]*templateFailure
 	// neededHostFile is set if the current expression tried to read a remote file. jinjaUses are those of its templates.
@@ -60,7 +61,7 @@ func (e *evaluator) eval(expr hcl.Expression, ctx *hcl.EvalContext) (value cty.V
 		return cty.DynamicVal, false
 	}
 	e.budget.setPosition(expr.Range(), e.files.byName[expr.Range().Filename])
-	e.neededHostFile, e.jinjaUses = false, nil
+	e.neededHostFile, e.jinjaUses, e.current = false, nil, expr.Range()
 	value, diags := e.evalPartial(expr, ctx)
 	for _, d := range diags {
 		e.log.diags = append(e.log.diags, e.pointAtTemplate(redactDiagnostic(tidyCallError(e.addHint(d, expr, ctx)), expr, ctx)))

@@ -22,7 +22,7 @@ func (r *glyphReader) hashFolderAttr(g *Glyph, attr *hclsyntax.Attribute, name s
 		r.log.fail("Directory cannot be read", fmt.Sprintf("%s: %s.", quoteUnlessSecret(name, "The directory", secret), err), attr.Expr.Range())
 		return
 	}
-	r.warnOfCRSource(answer, name, secret, attr.Expr.Range())
+	r.noteCRSource(answer, name, secret, attr.Expr.Range())
 	if g.Files == nil {
 		g.Files = map[string]string{}
 	}

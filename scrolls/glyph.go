@@ -31,6 +31,7 @@ type glyphReader struct {
 	skipped       []Skipped // Scroll.Skipped
 	isSkipped     map[Skipped]bool
 	openBlocks    []Undecided // Leaf.openBlocks of the current leaf
+	crSources     []crProgram // of the current glyph
 	// disabled and disabledInModules are Scroll.Disabled and Scroll.DisabledInModules.
 	disabled, disabledInModules int
 }
@@ -138,6 +139,7 @@ func (r *glyphReader) evalGlyphs(block *hclsyntax.Block, kind *kindInfo, label s
 		kind.Normalize(g.Attrs)
 	}
 	r.markSecrets(g, kind)
+	r.warnOfCRShebangs(g)
 	all = kind.splitByName(g, block)
 	for _, one := range all {
 		if !isWhole || (len(one.unknownAttrs) > 0 && r.unknown.followsError) {
@@ -177,7 +179,7 @@ func (r *glyphReader) finishGlyph(g *Glyph, kind *kindInfo, block *hclsyntax.Blo
 		r.reportProblems(g, problems, block, ctx)
 		return
 	}
-	r.warnOfCRShebangs(g)
+	r.warnOfShellWords(g, kind)
 	r.qualifyNames(g, kind)
 	parts := kind.Identity(g.Attrs)
 	r.checkIdentity(g, kind, parts)

@@ -38,7 +38,7 @@ const defaultRevisions = 50
 // HostPolicy reads the policy in the host's golem.hcl, for commands that run without a scroll. It returns it under the
 // key "", as in Scroll.Policies. Errors in the file are returned as *Diagnostics.
 func HostPolicy(path string, facts map[string]any) (map[string]Policy, error) {
-	policy, _, err := loadHostFile(path, facts)
+	policy, _, err := loadHostFile(Options{HostPolicy: path, Facts: facts})
 	if err != nil {
 		return nil, err
 	}
@@ -47,13 +47,23 @@ func HostPolicy(path string, facts map[string]any) (map[string]Policy, error) {
 
 // ReadHostSettings reads the HostSettings from the host's golem.hcl. Errors in the file are returned as *Diagnostics.
 func ReadHostSettings(path string, facts map[string]any) (HostSettings, error) {
-	_, settings, err := loadHostFile(path, facts)
+	_, settings, err := loadHostFile(Options{HostPolicy: path, Facts: facts})
 	return settings, err
 }
 
+// HostFile is the path of a host's golem.hcl.
+const HostFile = "/etc/golem/golem.hcl"
+
+// CheckHostFile returns the error that golem would have with a text as the host's golem.hcl, or nil.
+func CheckHostFile(text string, facts map[string]any) error {
+	read := func(DiskQuery) (DiskAnswer, error) { return DiskAnswer{Found: true, Data: []byte(text)}, nil }
+	_, _, err := loadHostFile(Options{HostPolicy: HostFile, Facts: facts, HostDisk: read})
+	return err
+}
+
 // loadHostFile reads golem.hcl alone, without a scroll.
-func loadHostFile(path string, facts map[string]any) (Policy, HostSettings, error) {
-	e := newEvaluator(&Options{HostPolicy: path, Facts: facts}, nil)
+func loadHostFile(o Options) (Policy, HostSettings, error) {
+	e := newEvaluator(&o, nil)
 	e.enterRoot("", nil)
 	policy, settings, err := newPolicyReader(e).readHostFile()
 	if err == nil && e.log.diags.HasErrors() {

@@ -99,7 +99,7 @@ func (l *loader) run(phases func() error) (*Scroll, error) {
 	}
 	l.exprs.warnOfPassedPaths()
 	l.exprs.comparisons.warn(l.log)
-	l.files.warnOfFiles()
+	l.files.warnOfFiles(l.exprs.module)
 	if l.log.diags.HasErrors() {
 		report := l.log.report(l.files.byName)
 		report.All = append(report.All, asWarnings(l.log.sortedWarnings())...)
@@ -115,10 +115,10 @@ func (l *loader) buildScroll() *Scroll {
 		Placeholders: l.variables.placeholders, OpenExposing: l.tree.openExposing,
 		BlankFiles: l.variables.blankFiles, Data: l.data.all, Policies: l.policies.byPath, Skipped: l.glyphs.skipped,
 		Disabled: l.glyphs.disabled, DisabledInModules: l.glyphs.disabledInModules,
-		Written: l.isWritten, Warnings: l.log.sortedWarnings(), parsed: l.opts.Parsed,
+		Written: l.isWritten, Warnings: l.log.sortedWarnings(), Mistakes: l.log.tracedMistakes(l.exprs.module), parsed: l.opts.Parsed,
 	}
 	if l.opts.Member != nil {
-		s.Entry = l.opts.Member.Name
+		s.Entry, s.HasSiblings = l.opts.Member.Name, len(l.opts.Member.AllScrolls()) > 1
 	}
 	s.dropSyntaxTrees()
 	return s

@@ -150,20 +150,25 @@ func (s *scope) recordRead(name string) {
 	}
 }
 
-// warnOfPassedPaths warns once for each expression that passes paths. A path that was never read gets no warning if it
+// warnOfPassedPaths warns once for each expression that passes paths. The mistake is certain once the wrong file is read. A path that was never read gets no warning if it
 // is an output, or if errors ended the load early.
 func (e *evaluator) warnOfPassedPaths() {
 	warned, hasErrors := map[hcl.Range]bool{}, e.log.diags.HasErrors()
 	for _, p := range e.passedPaths {
 		isWrong := p.isMisread || (p.to.parent == p.from && !hasErrors)
-		if !isWrong || p.isResolved || warned[p.at] {
+		wasMisread, isWarned := warned[p.at]
+		isRepeated := isWarned && (wasMisread || !p.isMisread)
+		if !isWrong || p.isResolved || isRepeated {
 			continue
 		}
-		warned[p.at] = true
+		warned[p.at] = p.isMisread
 		detail := fmt.Sprintf("%s looks for this path in its own directory", p.to.title())
 		if !p.isSecret {
 			detail = fmt.Sprintf("%s takes this path for %q, not %q", p.to.title(), filepath.Join(p.to.displayDir, p.text), filepath.Join(p.from.displayDir, p.text))
 		}
-		e.log.warn("Relative path names another file in the other module", detail+": path.module and path.root are relative. Read the file here with file(…), and pass its content.", p.at)
+		e.log.warnOf(Mistake{
+			At: p.at, Summary: "Relative path names another file in the other module", What: detail + ": path.module and path.root are relative",
+			Cure: "file(…)", Where: "around the path, and let the other module take the file's content",
+		}, p.isMisread, origin{module: p.from, at: p.at})
 	}
 }

@@ -18,10 +18,11 @@ type problemLog struct {
 
 	diags    hcl.Diagnostics
 	warnings map[PlacedProblem]bool
+	mistakes map[PlacedProblem]*loggedMistake // by their warnings
 }
 
 func newProblemLog(unknown *unknownValues) *problemLog {
-	return &problemLog{unknown: unknown, warnings: map[PlacedProblem]bool{}}
+	return &problemLog{unknown: unknown, warnings: map[PlacedProblem]bool{}, mistakes: map[PlacedProblem]*loggedMistake{}}
 }
 
 // fail records an error, unless it is about a value that is unknown under Options.Offline, or after an error.

@@ -15,7 +15,7 @@
 // The result is a flat list of leaves. Of the modules, only their paths remain. The same files, variables and
 // facts always give the same scroll. Errors are collected and returned together, each with its position: a value with
 // an error is unknown, and the load goes on (unknown_values.go). Values that nothing reads get warnings (warnings.go), and
-// so do comparisons that cannot hold (comparisons.go).
+// so do comparisons that cannot hold (comparisons.go). A certain mistake is traced to the blocks that depend on it (mistakes.go).
 //
 // A sensitive value carries a cty mark through all expressions. A Glyph records which attributes had the mark (Secret),
 // and the sensitive values within them (SecretParts). Secrets uses both to redact output. Diagnostics omit sensitive
@@ -168,6 +168,10 @@ type Scroll struct {
 	Placeholders []string `json:"-"`
 	// Warnings are about written values that nothing reads, or that do not mean what they seem to.
 	Warnings []PlacedProblem `json:"Warnings,omitempty"`
+	// Mistakes are the warnings that are certain.
+	Mistakes []Mistake `json:"Mistakes,omitempty"`
+	// HasSiblings is set if the inventory gives the host further scrolls.
+	HasSiblings bool `json:"HasSiblings,omitempty"`
 	// Written is set if the source has a glyph block or a module, even if for_each and when leave no glyphs. It
 	// distinguishes such a scroll from one that is deliberately empty.
 	Written bool `json:"Written"`

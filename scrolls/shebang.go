@@ -23,8 +23,18 @@ func hasCRShebang(text string) bool {
 	return strings.HasSuffix(line, "\r")
 }
 
-// warnOfCRShebangs warns of each argument of g that has the text of a program with such a #! line.
+// A crProgram is a text or a file with such a #! line.
+type crProgram struct {
+	name         string
+	at           hcl.Range
+	isExecutable bool // whatever the glyph's mode is
+}
+
+// warnOfCRShebangs warns of each argument of g that has or names a program with such a #! line. An interpreter may read a file
+// that is not executable, so that is no certain mistake.
 func (r *glyphReader) warnOfCRShebangs(g *Glyph) {
+	programs := r.crSources
+	r.crSources = nil
 	for _, w := range g.attrRanges {
 		walkTexts(g.Attrs[w.attr], func(text string) {
 			if strings.HasSuffix(w.attr, "_base64") {
@@ -32,26 +42,32 @@ func (r *glyphReader) warnOfCRShebangs(g *Glyph) {
 				text = string(head)
 			}
 			if hasCRShebang(text) {
-				r.warnOfCRShebang(fmt.Sprintf("the program in %s %q", g.Kind, g.Label), g.sourceRange(w))
+				programs = append(programs, crProgram{name: fmt.Sprintf("the program in %s %q", g.Kind, g.Label), at: g.sourceRange(w)})
 			}
 		})
 	}
-}
-
-// warnOfCRSource is warnOfCRShebangs for an argument that names a file or a directory.
-func (r *glyphReader) warnOfCRSource(answer DiskAnswer, name string, isSecret bool, at hcl.Range) {
-	switch {
-	case answer.CRProgram == "":
-	case isSecret:
-		r.warnOfCRShebang("a program in this source", at)
-	default:
-		r.warnOfCRShebang(strconv.Quote(r.exprs.displayPath(filepath.Join(name, string(answer.CRProgram)))), at)
+	for _, p := range programs {
+		written, _ := g.Attrs["mode"].(string)
+		mode, _ := strconv.ParseUint(written, 8, 32) // the kind reports an invalid mode
+		isSurelyCopied := g.Attrs["include"] == nil && g.Attrs["exclude"] == nil
+		r.log.warnOf(Mistake{
+			At: p.at, Summary: "Program has Windows line endings",
+			What: fmt.Sprintf("the #! line of %s ends in a carriage return (CRLF), so the program cannot start", p.name),
+			Cure: "* text=auto eol=lf", Where: "in .gitattributes and clone again, or else convert the file to LF line endings",
+		}, mode&0o111 != 0 || (p.isExecutable && isSurelyCopied), origin{module: r.exprs.module, at: p.at})
 	}
 }
 
-func (r *glyphReader) warnOfCRShebang(program string, at hcl.Range) {
-	r.log.warn("Program has Windows line endings", fmt.Sprintf("The #! line of %s ends in a carriage return (CRLF), so the program cannot start. "+
-		"Convert its file to LF line endings. If git converted it, put the line \"* text=auto eol=lf\" into .gitattributes, and clone again.", program), at)
+// noteCRSource tells warnOfCRShebangs of an argument that names a file or a directory.
+func (r *glyphReader) noteCRSource(answer DiskAnswer, name string, isSecret bool, at hcl.Range) {
+	if answer.CRProgram == "" {
+		return
+	}
+	p := crProgram{name: "a program in this source", at: at, isExecutable: answer.CRProgram != "."}
+	if !isSecret {
+		p.name = strconv.Quote(r.exprs.displayPath(filepath.Join(name, string(answer.CRProgram))))
+	}
+	r.crSources = append(r.crSources, p)
 }
 
 // findCRProgram returns the name of the first executable file whose #! line ends in a carriage return, or "".

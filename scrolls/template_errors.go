@@ -176,6 +176,8 @@ var (
 type jinjaUse struct {
 	name string
 	at   hcl.Range
+	// isOnlyJinja is true if the template reads no variable in golem's syntax.
+	isOnlyJinja bool
 }
 
 // findJinjaUses returns the first place of each of vars that the template has only within {{ }} or {% %}.
@@ -187,24 +189,27 @@ func findJinjaUses(source, shown string, template hcl.Expression, vars map[strin
 	for _, traversal := range template.Variables() {
 		seen[traversal.RootName()] = true
 	}
+	isOnlyJinja := len(seen) == 0
 	for _, tag := range jinjaTag().FindAllStringIndex(source, -1) {
 		for _, name := range jinjaWord().FindAllString(source[tag[0]:tag[1]], -1) {
 			if _, isPassed := vars[name]; isPassed && !seen[name] {
 				seen[name] = true
-				all = append(all, jinjaUse{name, rangeIn(shown, []byte(source), tag[0], tag[1])})
+				all = append(all, jinjaUse{name, rangeIn(shown, []byte(source), tag[0], tag[1]), isOnlyJinja})
 			}
 		}
 	}
 	return all
 }
 
-// warnOfJinja warns of the jinjaUses in the templates that expr has just rendered.
+// warnOfJinja warns of the jinjaUses in the templates that expr has just rendered. A template may be meant to write
+// Jinja's syntax, so the mistake is certain only if the call passes the variable in vain.
 func (e *evaluator) warnOfJinja(expr hcl.Expression, ctx *hcl.EvalContext) {
 	if len(e.jinjaUses) == 0 {
 		return
 	}
 	isSecret := hasSecretTemplate(expr, ctx)
 	for _, use := range e.jinjaUses {
+		isCertain := use.isOnlyJinja || passesByName(expr, use.name)
 		if isSecret {
 			use.name = "NAME"
 		}
@@ -213,9 +218,26 @@ func (e *evaluator) warnOfJinja(expr hcl.Expression, ctx *hcl.EvalContext) {
 		} else {
 			use.at.Filename = e.displayPath(use.at.Filename)
 		}
-		e.log.warn("Template variable is not used", fmt.Sprintf(
-			"The template has %q only in Jinja's syntax, like {{ %[1]s }}, which golem leaves as it is. Write ${%[1]s}.", use.name), use.at)
+		e.log.warnOf(Mistake{
+			At: use.at, Summary: "Template variable is not used", Cure: "${" + use.name + "}",
+			What: fmt.Sprintf("the template has %q only in Jinja's syntax, like {{ %[1]s }}, which golem leaves as it is", use.name),
+		}, isCertain, origin{module: e.module, at: expr.Range()})
 	}
+}
+
+// passesByName reports whether expr renders a template with an object literal that has the given name.
+func passesByName(expr hcl.Expression, name string) (found bool) {
+	node, ok := expr.(hclsyntax.Node)
+	if !ok {
+		return false
+	}
+	_ = hclsyntax.VisitAll(node, func(n hclsyntax.Node) hcl.Diagnostics {
+		if call, ok := n.(*hclsyntax.FunctionCallExpr); ok && rendersTemplate(call.Name) && len(call.Args) > 1 {
+			found = found || len(literalKeys(call.Args[1], []string{name})) > 0
+		}
+		return nil
+	})
+	return found
 }
 
 // hasSecretTemplate reports whether the name or text of a template in expr may be sensitive.

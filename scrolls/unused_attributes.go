@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/agext/levenshtein"
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
@@ -14,9 +15,11 @@ import (
 
 // A droppedAttribute is an attribute of a value that the conversion to a variable's type removes.
 type droppedAttribute struct {
-	path     []string // attribute names, anyElement and indexStep, from the whole value down to the attribute
-	owner    cty.Type // the object type that lacks the attribute
-	isSecret bool     // the attribute's name is part of a sensitive value
+	path  []string // attribute names, anyElement and indexStep, from the whole value down to the attribute
+	owner cty.Type // the object type that lacks the attribute
+	// meant is an attribute of owner that has a similar name, and that the value lacks; "" for none.
+	meant    string
+	isSecret bool // the attribute's name is part of a sensitive value
 }
 
 // anyElement stands in a path for each element of a list, set or map.
@@ -25,16 +28,18 @@ const anyElement = "\x00"
 func (d droppedAttribute) name() string { return d.path[len(d.path)-1] }
 
 // checkAttributes reports the attributes of value that v's type lacks. For a strict variable, any such attribute is an
-// error at place. Otherwise only those in a literal get a warning, because a computed object may have other readers.
+// error at place. Otherwise it is a mistake in a literal. A computed object may have other readers, so there only a typo is.
 func (r *variableReader) checkAttributes(v *variable, g *variableInput, value cty.Value, place hcl.Range) (ok bool) {
 	dropped := map[string]droppedAttribute{}
 	collectDropped(value, v.typ, nil, dropped)
 	for _, key := range slices.Sorted(maps.Keys(dropped)) {
 		d := dropped[key]
 		places := v.literalPlaces(g, d.path)
+		known := slices.Sorted(maps.Keys(d.owner.AttributeTypes()))
 		if v.isStrict {
+			hint := cmp.Or(didYouMean(d.name(), known), fmt.Sprintf(" The attributes are: %s.", cmp.Or(strings.Join(known, ", "), "none")))
 			r.log.diags = append(r.log.diags, PlacedProblem{
-				Problem: Problem{Summary: "Unsupported attribute", Detail: d.describe(v, "")},
+				Problem: Problem{Summary: "Unsupported attribute", Detail: upperFirst(d.describe(v)) + "." + hint},
 				At:      append(places, place)[0], NoSnippet: true,
 			}.diagnostics()...)
 			continue
@@ -42,25 +47,44 @@ func (r *variableReader) checkAttributes(v *variable, g *variableInput, value ct
 		if g != nil && g.isShared && r.othersMayRead(v, d.name()) {
 			continue
 		}
-		effect := ", so golem ignores it"
+		m := Mistake{Summary: "Attribute is ignored", What: d.describe(v) + ", so golem ignores it", Cure: d.meant, Where: "as its name"}
 		if g != nil && g.text != "" {
-			effect += " in " + g.source
+			m.What += " in " + g.source
 		}
-		for _, at := range places {
-			r.log.warn("Attribute is ignored", d.describe(v, effect), at)
+		if d.meant == "" {
+			m.Cure, m.Where = cmp.Or(strings.Join(known, " or "), "{}"), "in its place, or remove the attribute"
+		} else if len(places) == 0 && isSlip(d.name(), d.meant) {
+			places = []hcl.Range{place}
+		}
+		for _, m.At = range places {
+			r.log.warnOf(m, true, origin{module: r.exprs.module, variable: v.name})
 		}
 	}
 	return !v.isStrict || len(dropped) == 0
 }
 
-// describe returns the message for the attribute. It omits the attribute's name if that is part of a sensitive value.
-func (d droppedAttribute) describe(v *variable, effect string) string {
-	known := slices.Sorted(maps.Keys(d.owner.AttributeTypes()))
-	hint := cmp.Or(didYouMean(d.name(), known), fmt.Sprintf(" The attributes are: %s.", cmp.Or(strings.Join(known, ", "), "none")))
+// describe says that the type lacks the attribute. It omits the attribute's name if that is part of a sensitive value.
+func (d droppedAttribute) describe(v *variable) string {
 	if v.secret || d.isSecret {
-		return fmt.Sprintf("The sensitive value of %q has an attribute that the variable's type lacks%s.%s", v.name, effect, hint)
+		return fmt.Sprintf("the sensitive value of %q has an attribute that the variable's type lacks", v.name)
 	}
-	return fmt.Sprintf("The type of the variable %q has no attribute %q%s.%s", v.name, d.name(), effect, hint)
+	return fmt.Sprintf("the type of the variable %q has no attribute %q", v.name, d.name())
+}
+
+// isSlip reports whether two names differ by swapped letters, by their case, or by one letter more. "host", "hosts" and "post" do not.
+func isSlip(given, meant string) bool {
+	isPlural := given == meant+"s" || meant == given+"s"
+	hasOneLetterMore := !isPlural && len(given) != len(meant) && levenshtein.Distance(given, meant, nil) == 1
+	return hasOneLetterMore || isTransposition(given, meant) || strings.EqualFold(given, meant)
+}
+
+// likeliestUnset returns the attribute of typ that an object lacks and whose name is closest to name, or "".
+func likeliestUnset(name string, typ cty.Type, object cty.Value) string {
+	unset := maps.Clone(typ.AttributeTypes())
+	for key := range object.Elements() {
+		delete(unset, key.AsString())
+	}
+	return Likeliest(name, slices.Collect(maps.Keys(unset)))
 }
 
 // collectDropped adds the attributes of value that typ lacks to dropped, once for each path.
@@ -82,7 +106,7 @@ func collectDropped(value cty.Value, typ cty.Type, path []string, dropped map[st
 			collectDropped(element, typ.AttributeType(key.AsString()), append(path, key.AsString()), dropped)
 		default:
 			whole := append(slices.Clone(path), key.AsString())
-			dropped[strings.Join(whole, ".")] = droppedAttribute{whole, typ, len(marks) > 0}
+			dropped[strings.Join(whole, ".")] = droppedAttribute{whole, typ, likeliestUnset(key.AsString(), typ, value), len(marks) > 0}
 		}
 		index++
 	}

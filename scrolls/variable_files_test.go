@@ -60,7 +60,7 @@ func TestAnErrorInAJSONVariableFileHasItsPlace(t *testing.T) {
 		"{\n\"v\": {\"port\": 1e999999}}":    "Error…v.json line 2…at most about 300 digits",
 		"\n[1]":                              "Error: Variable file is not a JSON object…v.json line 2",
 		"{\"v\": {":                          "Error…v.json line 1",
-		"{\"v\": {\n\"prot\": \"hunter2\"}}": `Warning: Attribute is ignored…v.json line 2…Did you mean "port"?`,
+		"{\"v\": {\n\"prot\": \"hunter2\"}}": `Warning: Attribute is ignored…v.json line 2…Write port as its name`,
 	} {
 		const variable = "variable \"v\" {\ntype = object({ port = optional(number) })\ndefault = {}\n}"
 		wantMessage(t, map[string]string{"main.hcl": variable, "v.json": text}, want, varFile("v.json"))

@@ -19,6 +19,7 @@ type variable struct {
 	block       *hclsyntax.Block
 	typ         cty.Type
 	isLiteral   bool // a value from the command line or the environment is plain text
+	hasInput    bool // its value is not the default
 	hasErrors   bool // the block, or a file that may set it, has an error
 	defaults    *typeexpr.Defaults
 	secret      bool
@@ -205,6 +206,7 @@ func (r *variableReader) variableValue(v *variable, g *variableInput) cty.Value 
 	if v.hasErrors {
 		return cty.UnknownVal(v.typ)
 	}
+	v.hasInput = g != nil
 	value, place, ok := r.inputOrDefault(v, g)
 	if !ok {
 		return cty.UnknownVal(v.typ)

@@ -2,7 +2,6 @@ package scrolls
 
 import (
 	"bytes"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,13 +9,16 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+	hcljson "github.com/hashicorp/hcl/v2/json"
 
 	"golem/internal/pattern"
+	"golem/scrolls/syntax"
 )
 
 // warnOfFiles records the warnings that are about the files themselves. Call it when the load has read all files.
-func (s *sourceFiles) warnOfFiles() {
-	s.warnOfTerraformVariables()
+// root is nil if the files have errors.
+func (s *sourceFiles) warnOfFiles(root *scope) {
+	s.warnOfTerraformVariables(root)
 	if s.log.diags.HasErrors() {
 		return
 	}
@@ -26,8 +28,8 @@ func (s *sourceFiles) warnOfFiles() {
 }
 
 // warnOfTerraformVariables warns of the files beside the scroll that terraform would load by itself, unless the
-// directory also has a terraform configuration to read them.
-func (s *sourceFiles) warnOfTerraformVariables() {
+// directory also has a terraform configuration to read them. The mistake is certain if a default stands in for one of their values.
+func (s *sourceFiles) warnOfTerraformVariables(root *scope) {
 	if s.displayDir == "" {
 		return
 	}
@@ -49,13 +51,45 @@ func (s *sourceFiles) warnOfTerraformVariables() {
 		}
 		stem, isJSON := strings.CutSuffix(name, ".json")
 		better := strings.TrimSuffix(strings.TrimSuffix(stem, ".tfvars"), ".auto") + ".auto.vars.hcl"
-		advice := fmt.Sprintf("Rename it to %s, or pass it with --var-file.", better)
-		if isJSON {
-			advice = fmt.Sprintf("Pass it with --var-file, or write its values in HCL, in %s.", better)
+		m := Mistake{
+			At: hcl.Range{Filename: path, Start: hcl.InitialPos, End: hcl.InitialPos}, Summary: "Variable file is not loaded",
+			What: name + " is a file that golem does not load", Cure: better, Where: "as the file's name, or pass the file with --var-file",
 		}
-		s.log.warn("Variable file is not loaded", fmt.Sprintf("golem does not load %s. %s", name, advice),
-			hcl.Range{Filename: path, Start: hcl.InitialPos, End: hcl.InitialPos})
+		if isJSON {
+			m.Cure, m.Where = "--var-file "+path, "on the command line, or put the values in HCL into "+better
+		}
+		missed := s.missedVariables(root, filepath.Join(s.dir, name))
+		s.log.warnOf(m, len(missed) > 0, missed...)
 	}
+}
+
+// missedVariables returns the variables that have their defaults, although a file that is not loaded gives them other values.
+func (s *sourceFiles) missedVariables(root *scope, name string) (missed []origin) {
+	s.trackPath(name)
+	src, err := os.ReadFile(name)
+	parse, tooLarge := parseFile, syntax.Check(src, name)
+	if strings.HasSuffix(name, ".json") {
+		parse, tooLarge = hcljson.Parse, syntax.CheckJSON(src)
+	}
+	if root == nil || err != nil || tooLarge != nil { // the warning is enough for a file that golem cannot read
+		return nil
+	}
+	file, diags := parse(src, name)
+	if diags.HasErrors() {
+		return nil
+	}
+	attrs, _ := file.Body.JustAttributes() // a block sets no variable
+	for _, v := range root.variables {
+		given, fallback := attrs[v.name], v.block.Body.Attributes["default"]
+		if given == nil || fallback == nil || v.hasInput {
+			continue
+		}
+		value, _ := given.Expr.Value(nil) // an invalid value is unknown, and so differs
+		if usual, _ := fallback.Expr.Value(nil); !value.RawEquals(usual) {
+			missed = append(missed, origin{module: root, variable: v.name})
+		}
+	}
+	return missed
 }
 
 // isLoaded reports whether the load read a file, or the command line or the inventory names it as a variable file.

@@ -43,20 +43,21 @@ func wantMessage(t *testing.T, files map[string]string, want string, options ...
 	}
 }
 
-func TestAnAttributeThatItsTypeLacksGetsAWarningOnlyInALiteral(t *testing.T) {
-	const typo = `Warning…main.hcl line 4…no attribute "prot"…Did you mean "port"?`
+func TestAnAttributeThatItsTypeLacksGetsAWarningInALiteralOrAsATypo(t *testing.T) {
+	const typo = `Warning…main.hcl line 4…no attribute "prot"…Write port as its name`
 	for value, want := range map[string]string{
 		`{ a = { prot = "hunter2" } }`:                      typo,
 		`{ for k in ["a", "b"] : k => { "prot" = 1 } }`:     typo,
 		`true ? merge({}, { a = ({ prot = 1 }) }) : null`:   typo,
 		`{ a = { prot = sensitive("hunter2") } }`:           typo,
-		`{ a = { tls = [{ key = "a" }, { colour = 1 }] } }`: `Warning…"colour"…The attributes are: key.`,
+		`{ a = { tls = [{ key = "a" }, { colour = 1 }] } }`: `Warning…"colour"…Write key in its place`,
 		`sensitive({ a = { hunter2 = 1 } })`:                `Warning…sensitive value of "v"`,
 		`{ prot = { port = 1, free = { prot = 1 } } }`:      "",
+		`{ a = local.mistyped }`:                            typo,
 		`{ a = local.shared, b = null }`:                    "",
 	} {
 		wantMessage(t, map[string]string{
-			"main.hcl":   "scroll \"m\" {\nsource = \"./m\"\nfor_each = toset([\"x\", \"y\"])\nv = " + value + "\n}\nlocals { shared = { prot = 1 } }",
+			"main.hcl":   "scroll \"m\" {\nsource = \"./m\"\nfor_each = toset([\"x\", \"y\"])\nv = " + value + "\n}\nlocals { shared = { ports = [1], sort = 1 } }\nlocals { mistyped = { prot = 1 } }",
 			"m/main.hcl": `variable "v" { type = map(object({ port = optional(number, 80), free = optional(map(number)), tls = optional(list(object({ key = optional(string) }))) })) }`,
 		}, want)
 	}
@@ -104,7 +105,7 @@ func TestAnInventorysVariableGetsAWarningOnlyIfNoScrollUsesIt(t *testing.T) {
 
 func TestTerraformsVariableFileGetsAWarningUnlessSomethingReadsIt(t *testing.T) {
 	for name, want := range map[string]string{
-		"prod.auto.tfvars": "Warning…prod.auto.vars.hcl", "terraform.tfvars": "Warning…--var-file", "terraform.tfvars.json": "Warning…Pass it with --var-file…in HCL", "prod.tfvars": "",
+		"prod.auto.tfvars": "Warning…prod.auto.vars.hcl", "terraform.tfvars": "Warning…--var-file", "terraform.tfvars.json": "Warning…--var-file terraform.tfvars.json…in HCL", "prod.tfvars": "",
 	} {
 		files := map[string]string{name: `v = "hunter2"`, "main.hcl": `variable "v" { default = "" }`}
 		wantMessage(t, files, want)

@@ -21,7 +21,7 @@ import (
 
 // A Checker downloads each new URL once in a run, however often the run plans.
 type Checker struct {
-	// Refusal is the error of the last URL that gave other bytes or an HTTP error, or nil.
+	// Refusal is the error of the last URL that did not give its bytes, or nil.
 	Refusal error
 	results map[address]error
 }
@@ -34,29 +34,31 @@ func addressOf(g *scrolls.Glyph) address {
 	return address{url, fetch.Checksum(g.Attrs)}
 }
 
-// Check downloads the declared URLs whose checksum golem knows from another source. It returns a warning for each server
-// that gives no answer, and a port.UnavailableError for the first that gives other bytes or an error.
-func (c *Checker) Check(ctx context.Context, w *port.World, declared []*scrolls.Glyph, applied []state.Applied, past History) (warnings []port.Warning, _ error) {
+// Check downloads the declared URLs whose checksum golem knows from another source. It returns a port.UnavailableError for the
+// first that does not give those bytes.
+func (c *Checker) Check(ctx context.Context, w *port.World, declared []*scrolls.Glyph, applied []state.Applied, past History) error {
 	suspect, err := withNewAddress(declared, applied, past)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	for _, g := range suspect {
 		err := c.download(ctx, w, g)
-		switch down, isDownload := errors.AsType[*fetch.DownloadError](err); {
-		case err == nil:
-		case !isDownload || ctx.Err() != nil:
-			return nil, err
-		case down.HasAnswer:
-			c.Refusal = phrases.WithHint(fmt.Sprintf("%s: %v", g.Key, down), "source is new, and sha256 is not: write the new file's sha256, or correct the URL")
-			return nil, &port.UnavailableError{Keys: []scrolls.Key{g.Key}, Err: c.Refusal}
-		default:
-			warnings = append(warnings, port.Warning{Key: g.Key, Argument: "source", Message: fmt.Sprintf(
-				"The source is new, and its sha256 is not. golem could not download it (%v), and uses the bytes with that checksum "+
-					"from the other source. If this is a new version, write its sha256.", down.Err)})
+		if err == nil {
+			continue
 		}
+		down, isDownload := errors.AsType[*fetch.DownloadError](err)
+		if !isDownload || ctx.Err() != nil {
+			return err
+		}
+		hint := "source is new, and sha256 is not: write the new file's sha256, or correct the URL"
+		if !down.HasAnswer {
+			hint = "source is new, and sha256 is not, so golem must download it once: apply again when the server answers, or keep the old URL"
+			delete(c.results, addressOf(g)) // a run that waits for the network asks again
+		}
+		c.Refusal = phrases.WithHint(fmt.Sprintf("%s: %v", g.Key, down), hint)
+		return &port.UnavailableError{Keys: []scrolls.Key{g.Key}, Err: c.Refusal}
 	}
-	return warnings, nil
+	return nil
 }
 
 func (c *Checker) download(ctx context.Context, w *port.World, g *scrolls.Glyph) error {

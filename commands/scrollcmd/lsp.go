@@ -31,7 +31,7 @@ func serveEditor(ctx context.Context, env *command.Env) error {
 	if err != nil {
 		return err
 	}
-	settings := "/etc/golem/golem.hcl"
+	settings := scrolls.HostFile
 	if env.Host != nil {
 		settings = env.SettingsPath()
 	}

@@ -65,7 +65,7 @@ func (v *validator) run(ctx context.Context) error {
 	case len(hosts) > 0:
 		return v.validateHosts(ctx, hosts)
 	case v.out == nil && runtime.GOOS == "linux": // this machine may be the scroll's host
-		return v.env.WithHost(func() error { return v.printResult(unlessRefused(v.loader.LoadWithoutData(ctx))) })
+		return v.env.WithHost(func() error { return v.printResult(v.unlessRefused(v.loader.LoadWithoutData(ctx))) })
 	}
 	path, err := v.loader.ScrollPathFor(nil)
 	if err != nil {
@@ -84,19 +84,19 @@ func (v *validator) run(ctx context.Context) error {
 // loadOffline loads one of a host's scrolls without connecting to the host, and collects its files for --out.
 func (v *validator) loadOffline(ctx context.Context, h *fleet.Host, path string) (*scrolls.Scroll, error) {
 	if v.out == nil {
-		return unlessRefused(scrolls.Load(path, v.loader.OfflineOptions(ctx, h.InventoryEntry)))
+		return v.unlessRefused(scrolls.Load(path, v.loader.OfflineOptions(ctx, h.InventoryEntry)))
 	}
 	scroll, declared, err := v.loader.LoadPreview(ctx, h.InventoryEntry, path)
-	if scroll, err = unlessRefused(scroll, err); err != nil {
+	if scroll, err = v.unlessRefused(scroll, err); err != nil {
 		return nil, err
 	}
 	return scroll, v.out.Add(h.Name, declared)
 }
 
 // unlessRefused returns the result of a load, or the diagnostics of the harms that the scroll's text shows.
-func unlessRefused(scroll *scrolls.Scroll, err error) (*scrolls.Scroll, error) {
-	if err == nil {
-		err = plan.RefuseText(scroll)
+func (v *validator) unlessRefused(scroll *scrolls.Scroll, err error) (*scrolls.Scroll, error) {
+	if err == nil && plan.RefuseText(scroll) != nil { // another scroll of this host may have the key that a trigger lacks
+		err = plan.RefuseText(scroll, v.appliedHere()...)
 	}
 	if err != nil {
 		return nil, err
@@ -147,15 +147,22 @@ func warningsOf(scroll *scrolls.Scroll, applied []state.Applied) *scrolls.Diagno
 
 // localWarnings returns the scroll's warnings, taking into account the glyphs that other scrolls manage on this host.
 func (v *validator) localWarnings(scroll *scrolls.Scroll) *scrolls.Diagnostics {
-	warnings := warningsOf(scroll, nil)
-	if warnings == nil || v.env.Host == nil {
-		return warnings
+	if warningsOf(scroll, nil) == nil {
+		return nil
+	}
+	return warningsOf(scroll, v.appliedHere())
+}
+
+// appliedHere returns the glyphs that all scrolls manage on this machine, if it may be the scroll's host.
+func (v *validator) appliedHere() []state.Applied {
+	if v.env.Host == nil {
+		return nil
 	}
 	snap, err := v.env.Snapshot()
 	if err != nil { // validate needs no journal, and an ordinary user cannot read root's
-		return warnings
+		return nil
 	}
-	return warningsOf(scroll, snap.Applied)
+	return snap.Applied
 }
 
 func newValidationJSON(scroll *scrolls.Scroll, warnings *scrolls.Diagnostics, err error) validationJSON {

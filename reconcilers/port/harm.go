@@ -15,13 +15,15 @@ type Harm struct {
 	What     string      // one sentence, in lower case and without a full stop
 	// Cures are lines or blocks of HCL, each of which ends the refusal. A comment in a cure tells it from the others.
 	Cures []string
-	// Where says where a cure belongs. It defaults to "in this block".
+	// Where says where a cure belongs. It defaults to "in this block". Without Cures, it is the whole advice.
 	Where string
 	// Left is the sentence that golem status prints if an applied glyph has the harm already. With "", status does not report the harm.
 	Left string
 	// ComesWithRun is set for a command or an update that does the harm only when it runs. The plan then also refuses a run that the change of
 	// another glyph triggers, and no edit that runs nothing.
 	ComesWithRun bool
+	// IsDoubtful turns the harm into a warning, for a case in which the author may mean the result.
+	IsDoubtful bool
 }
 
 // InModuleBlock is the Harm.Where of cures that are inputs of the glyph's module. The refusal then points at the block that
@@ -30,6 +32,9 @@ const InModuleBlock = "in the module's block"
 
 // Advice returns the cures as a hint, each on its own lines.
 func (h Harm) Advice() string {
+	if len(h.Cures) == 0 {
+		return h.Where
+	}
 	which := "this"
 	if len(h.Cures) > 1 {
 		which = "one of these"
@@ -40,6 +45,18 @@ func (h Harm) Advice() string {
 
 // ShortAdvice returns the first cure as a hint of one line.
 func (h Harm) ShortAdvice() string {
+	if len(h.Cures) == 0 {
+		return h.Where + ", and apply"
+	}
 	cure, _, _ := strings.Cut(h.Cures[0], " # ")
+	if strings.Contains(cure, "\n") { // HCL cannot have such a block in one line
+		cure, _, _ = strings.Cut(cure, "{")
+		return "add a block " + cure + "that removes the other setting, and apply"
+	}
 	return "write " + strings.Join(strings.Fields(cure), " ") + " " + cmp.Or(h.Where, "in its block") + ", and apply"
+}
+
+// RemovalOfLine returns a cure that takes a line out of a file.
+func RemovalOfLine(file, line string) string {
+	return "line " + scrolls.Quote(file) + " {\n  line   = " + scrolls.Quote(line) + "\n  ensure = \"absent\"\n}"
 }

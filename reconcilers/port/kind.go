@@ -22,6 +22,8 @@ type Kind struct {
 	// Form, if set, returns a variant of the kind for these attributes, as for ensure = "absent", or nil for the kind
 	// itself. A variant may have another Sort, and so another reconciler.
 	Form func(a scrolls.Attrs) *Kind
+	// HarmsInText returns the harms that a glyph would do on any host.
+	HarmsInText func(*scrolls.Glyph) []Harm
 	// HarmsOfRename returns the harms of removing a glyph, and creating one with the same content under another key.
 	HarmsOfRename func(old, next *scrolls.Glyph) []Harm
 	// Triggers lists the actions that a glyph requests when other glyphs change.

@@ -45,6 +45,9 @@ type ResourceType struct {
 	Keeps func(w *World, resource string, g *scrolls.Glyph) []string
 	// UnitOf returns the name under which plans show a resource's systemd unit.
 	UnitOf func(resource string) string
+	// HarmsAtEnd returns the harms of the glyphs that t sets, changed or not, on the host as the whole run leaves it. The plan
+	// calls it after all turns are prepared.
+	HarmsAtEnd func(w *World, t *Turn) []Harm
 	// PrepareLeft replaces Prepare for a removed glyph with on_undeclare = "leave".
 	PrepareLeft func(ctx context.Context, w *World, t *Turn) error
 

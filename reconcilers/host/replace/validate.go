@@ -35,7 +35,8 @@ func (t Test) Text() string {
 // argvFor returns the command that tests the file at the given path.
 func (t Test) argvFor(candidate string) ([]string, error) {
 	if t.Line != "" {
-		return shell.Fill(t.Line, candidate)
+		argv, err := shell.Fill(t.Line, candidate)
+		return shell.Interpreted(argv), err
 	}
 	argv := slices.Clone(t.Argv)
 	for i := range argv {

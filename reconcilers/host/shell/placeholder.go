@@ -28,7 +28,12 @@ func Fill(line, value string) ([]string, error) {
 		return nil, fmt.Errorf("put the value for %%s into the shell line: %w", err)
 	}
 	words := Words(line)
-	words[len(words)-1] = variable + "=" + Quote(value) + "; " + script
+	head := ""
+	if Interpreter(script) != nil { // the #! line stays first
+		head, script, _ = strings.Cut(strings.TrimLeft(script, " \t\n"), "\n")
+		head += "\n"
+	}
+	words[len(words)-1] = head + variable + "=" + Quote(value) + "; " + script
 	return words, nil
 }
 
@@ -74,6 +79,9 @@ const assignFirst = "Assign it first, as in v=%s, and use the variable there"
 
 // withReferences replaces each placeholder with a reference to the variable, and counts the placeholders.
 func withReferences(line string) (script string, count int, err error) {
+	if interpreter := Interpreter(line); interpreter != nil && !isShell(interpreter) {
+		return "", 0, errors.New("the #! line names no shell. Put the program into a file, and pass the value as an argument")
+	}
 	spans, err := spansOf(line)
 	if err != nil {
 		return "", 0, err

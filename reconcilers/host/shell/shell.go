@@ -10,7 +10,7 @@ import (
 // TypeText is the type of a command's argument in the manual.
 const TypeText = "string or list of string"
 
-// Words returns the command that runs a shell line. A text with a line break stops at its first failure.
+// Words returns the command that runs a shell line. A text with a line break runs with -e. See also Interpreted.
 func Words(line string) []string {
 	if strings.Contains(line, "\n") {
 		return []string{"sh", "-ec", line}

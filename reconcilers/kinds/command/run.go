@@ -17,6 +17,7 @@ import (
 	"golem/internal/pattern"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/replace"
+	"golem/reconcilers/host/shell"
 	"golem/reconcilers/kit/programs"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/passwd"
@@ -245,12 +246,12 @@ func missing(ctx context.Context, w *port.World, g *scrolls.Glyph, attr string) 
 		return nil // a test fakes the commands, so their programs need not exist
 	}
 	args := argumentsOf(g.Attrs)
-	argv := args.argv(attr)
-	if _, err := replace.Program(argv[0]); err != nil {
+	program := shell.Program(args.argv(attr))
+	if _, err := replace.Program(program); err != nil {
 		if attr == "undo" { // the program of an undo may come back with any earlier change
-			return programs.NotFound(attr, argv[0]).On(w.Host).Err
+			return programs.NotFound(attr, program).On(w.Host).Err
 		}
-		return programs.NotFound(attr, argv[0])
+		return programs.NotFound(attr, program)
 	}
 	if args.dir != "" {
 		if st, err := os.Stat(filepath.Join(w.Host.Root, args.dir)); err != nil || !st.IsDir() {
@@ -271,7 +272,7 @@ func commandOf(ctx context.Context, w *port.World, g *scrolls.Glyph, attr string
 		timeout = min(timeout, guardTime)
 	}
 	c := host.Command{
-		Argv: args.argv(attr), Dir: "/", ClipOutput: true, Timeout: timeout,
+		Argv: shell.Interpreted(args.argv(attr)), Dir: "/", ClipOutput: true, Timeout: timeout,
 		Secret: slices.Contains(g.Secret, attr), Changes: attr == "run" || attr == "undo", OwnLocale: true,
 		Description: progressText(g, attr),
 	}

@@ -93,6 +93,7 @@ func databaseArgumentsOf(a scrolls.Attrs) databaseArguments {
 // UserKind is the kind "database_user".
 var UserKind = port.Kind{
 	Sort: userKind, Floats: true, Serves: true, UsesServices: true, Shape: "database_user:NAME[:ENGINE[:PORT][:@HOST]]",
+	HarmsInText: harmsOfGrantPatterns,
 	UndoneAfter: waitsForPurge,
 	Kind: scrolls.Kind{
 		Name: userKind, Version: 1, LabelAttr: "name", Divided: true,
@@ -115,7 +116,10 @@ var UserKind = port.Kind{
 			},
 			{Name: "host", Type: cty.String, Default: "`localhost`", Doc: "MariaDB only: where the user connects from, like `10.0.0.%`."},
 			portAttr,
-			{Name: "grants", Type: cty.Map(cty.String), Doc: "`read`, `write` or `all`, by database. A grant also covers tables that are created later."},
+			{
+				Name: "grants", Type: cty.Map(cty.String), Hint: `Write a level for each database: { wiki = "all" }.`,
+				Doc: "`read`, `write` or `all`, by database. A grant also covers tables that are created later.",
+			},
 			{
 				Name: "member_of", Type: cty.List(cty.String),
 				Doc: "Roles that the user is a member of, like `pg_monitor`. Its other memberships stay.",

@@ -8,28 +8,35 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/kit/programs"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/configtest"
 	"golem/reconcilers/system/rpm"
 	"golem/scrolls"
 )
 
-// warnOfMissingCron warns if a turn writes a cron job, and the host has no cron to run the job.
-func warnOfMissingCron(w *port.World, t *port.Turn) {
-	isJob := strings.HasPrefix(path.Dir(t.Resource), "/etc/cron.") && len(t.Set) > 0
+// missingCronHarms returns the harm of a turn that writes a cron job, if the host has no cron to run the job.
+func missingCronHarms(w *port.World, t *port.Turn) []port.Harm {
 	writesFile := t.Acts && t.Replacement != nil && t.Replacement.To.Type == host.File
-	if w.Applying || !isJob || !writesFile {
-		return
+	if !writesFile || !strings.HasPrefix(path.Dir(t.Resource), "/etc/cron.") {
+		return nil
 	}
 	isDeclared := slices.ContainsFunc(w.Glyphs, func(g *scrolls.Glyph) bool {
-		return port.TraitsOf(g.Kind).IsPackage && strings.Contains(string(g.Key), "cron")
+		return port.TraitsOf(g.Kind).IsPackage && strings.Contains(string(g.Key), "cron") && !port.Absent(g.Attrs)
 	})
 	isPlanned := slices.ContainsFunc(port.PendingPackages(w), func(p port.PendingPackage) bool { return strings.Contains(p.Name, "cron") })
-	isMissing := programs.Lacks(w, "cron") && programs.Lacks(w, "crond") && programs.Lacks(w, "crontab")
-	if isMissing && !isDeclared && !isPlanned {
-		block := `apt "cron"`
-		if rpm.Manages(w.Host) {
-			block = `dnf "cronie"`
-		}
-		t.Warnings = append(t.Warnings, port.Warning{Argument: "path", Message: `This host has no cron, so the job never runs. ` +
-			"Declare " + block + " {}, or write a process with a schedule instead."})
+	hasProgram := slices.ContainsFunc([]string{"cron", "crond", "crontab", "anacron"}, func(name string) bool { return !programs.Lacks(w, name) })
+	hasJob := false
+	for range configtest.CronJobs(port.PlannedFiles{World: w}.Read(t.Resource)) {
+		hasJob = true
 	}
+	if isProvided := hasProgram || isDeclared || isPlanned; isProvided || !hasJob {
+		return nil
+	}
+	block := `apt "cron" {}`
+	if rpm.Manages(w.Host) {
+		block = `dnf "cronie" {}`
+	}
+	return []port.Harm{{
+		Argument: "path", What: "this host has no cron, so the job never runs", IsDoubtful: w.CommandMentions(" cron"),
+		Cures: []string{block}, Where: "beside this block, or declare a process with a schedule instead",
+	}}
 }

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"golem/reconcilers/kinds/file/edit"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -31,8 +30,7 @@ type describer struct {
 	out    port.Turn // collects the entries, since port.Turn has the methods that all kinds use for those
 	parted bool      // a glyph moves to another path
 	// steady is the set of edits that are neither removed nor reordered. It is computed on first use.
-	steady  map[scrolls.Key]bool
-	shadows *edit.Shadows // of the desired content; nil until needed
+	steady map[scrolls.Key]bool
 }
 
 // describe returns the entries for changing a path from its observed to its desired state.

@@ -71,19 +71,19 @@ func cures(t *port.Turn, glyphs []*scrolls.Glyph, mode int) (lines []string, whe
 	return []string{closed + " # only its owner", open + " # everybody"}, "in the file's own block" + orGroup
 }
 
-// refuseExposure gives t the harms of its change. A file that a package or a command has made during the run was unknown to the
+// refuseHarms gives t the harms of its change. A file that a package or a command has made during the run was unknown to the
 // plan, so there a harm is the error of the step.
-func refuseExposure(w *port.World, t *port.Turn) error {
-	t.Harms = exposures(w, t, &t.Replacement.From, &t.Replacement.To, glyphsIn(t.Step.After))
+func refuseHarms(w *port.World, t *port.Turn) error {
+	t.Harms = append(exposures(w, t, &t.Replacement.From, &t.Replacement.To, glyphsIn(t.Step.After)), mistypedPathHarms(w, t)...)
 	for _, h := range t.Harms {
 		if w.Applying && !w.RollsBack && t.CreatesOrChanges(h.Key) {
-			return &exposureError{phrases.WithHint("refuse "+string(h.Key)+": "+h.What, h.Advice())}
+			return &harmError{phrases.WithHint("refuse "+string(h.Key)+": "+h.What, h.Advice())}
 		}
 	}
 	return nil
 }
 
-type exposureError struct{ *phrases.HintedError }
+type harmError struct{ *phrases.HintedError }
 
 // Retryable returns false: only an edit of the scroll helps.
-func (*exposureError) Retryable() bool { return false }
+func (*harmError) Retryable() bool { return false }

@@ -16,7 +16,8 @@ import (
 )
 
 var FileKind = port.Kind{
-	Sort: port.PathSort, Traced: true, Kind: fileWords, Form: formOfFile, Renders: renderFile,
+	HarmsInText: harmsInText,
+	Sort:        port.PathSort, Traced: true, Kind: fileWords, Form: formOfFile, Renders: renderFile,
 	Base:   &port.Base{Type: host.File, Make: makeFileNode},
 	Hidden: contentAttrs,
 }

@@ -12,20 +12,11 @@ import (
 
 // warnIfIneffective warns of a new, changed or repaired edit that the file's reader will not take as it is meant.
 func (d *describer) warnIfIneffective(g *scrolls.Glyph) {
-	if d.w.Applying || d.want.final.Type != host.File {
+	if d.w.Applying || d.want.final.Type != host.File || g.Kind != EntryKind.Name {
 		return
 	}
-	warning := port.Warning{Key: g.Key}
-	if g.Kind == EntryKind.Name {
-		warning.Argument, warning.Message = "key", d.otherCaseWarning(g)
-	} else {
-		if d.shadows == nil {
-			d.shadows = edit.NewShadows(d.Resource, d.want.final.Data, d.w.Glyphs)
-		}
-		warning.Argument, warning.Message = "path", d.shadows.Warning(g)
-	}
-	if warning.Message != "" {
-		d.out.Warnings = append(d.out.Warnings, warning)
+	if message := d.otherCaseWarning(g); message != "" {
+		d.out.Warnings = append(d.out.Warnings, port.Warning{Key: g.Key, Argument: "key", Message: message})
 	}
 }
 

@@ -27,7 +27,7 @@ func (s Reconciler) Prepare(ctx context.Context, w *port.World, t *port.Turn) er
 	if err := requireValidators(w, t); err != nil {
 		return err
 	}
-	if err := refuseExposure(w, t); err != nil {
+	if err := refuseHarms(w, t); err != nil {
 		return err
 	}
 	describeUsualMode(t)
@@ -40,8 +40,6 @@ func (s Reconciler) Prepare(ctx context.Context, w *port.World, t *port.Turn) er
 	warnOfRuntimeDirectory(t)
 	warnOfMaskedACL(w, t)
 	warnOfUnwritableInHome(w, t)
-	warnOfMissingCron(w, t)
-	warnOfStaleZoneName(w, t)
 	if !t.ByProduct() {
 		if err := updateLedger(w, t); err != nil {
 			return err

@@ -2,7 +2,6 @@ package file
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"golem/reconcilers/port"
@@ -11,26 +10,23 @@ import (
 
 const zoneLink, zoneNameFile = "/etc/localtime", "/etc/timezone"
 
-// warnOfStaleZoneName warns if a turn sets the time zone, and /etc/timezone keeps the name of another one.
-func warnOfStaleZoneName(w *port.World, t *port.Turn) {
-	setsZone := t.Resource == zoneLink && len(t.Set) > 0 && t.Acts
-	if w.Applying || !setsZone || t.Replacement == nil {
-		return
+// staleZoneNameHarms returns the harm of a turn that sets the time zone, if /etc/timezone keeps the name of another one.
+func staleZoneNameHarms(w *port.World, t *port.Turn) []port.Harm {
+	if t.Resource != zoneLink || !t.Acts || t.Replacement == nil {
+		return nil
 	}
 	_, zone, _ := strings.Cut(string(t.Replacement.To.Target), "/zoneinfo/")
-	old := strings.TrimSpace(port.ReadOrEmpty(w.Host, zoneNameFile))
+	old := strings.TrimSpace(port.PlannedFiles{World: w}.Read(zoneNameFile))
 	isSame := strings.TrimPrefix(old, "Etc/") == strings.TrimPrefix(zone, "Etc/")
-	if zone == "" || old == "" || isSame {
-		return
+	if isUnnamed := zone == "" || old == ""; isUnnamed || isSame || w.CommandMentions("tzdata", "timezone") {
+		return nil
 	}
-	if !slices.ContainsFunc(w.Glyphs, mayWriteZoneName) {
-		t.Warnings = append(t.Warnings, port.Warning{Argument: "target", Message: fmt.Sprintf(
-			"%s still names %.40q, and programs like Java read that file. Add: file %[1]q { content = %[3]q }", zoneNameFile, old, zone+"\n")})
+	h := port.Harm{
+		Argument: "target", What: fmt.Sprintf("%s still names %.40q, and programs like Java read that file", zoneNameFile, old),
+		Cures: []string{fmt.Sprintf("file %q { content = %s }", zoneNameFile, scrolls.Quote(zone+"\n"))}, Where: "beside this block",
 	}
-}
-
-// mayWriteZoneName reports whether a glyph declares /etc/timezone, or runs a command like dpkg-reconfigure tzdata.
-func mayWriteZoneName(g *scrolls.Glyph) bool {
-	run := strings.Join(port.Strings(g.Attrs, "run"), " ")
-	return port.Str(g.Attrs, "path") == zoneNameFile || strings.Contains(run, "tzdata") || strings.Contains(run, "timezone")
+	if len(w.Claims(zoneNameFile)) > 0 {
+		h.Where = "in place of that file's block"
+	}
+	return []port.Harm{h}
 }

@@ -10,6 +10,7 @@ func Type() *port.ResourceType {
 		Kinds:      declarable,
 		Reconciler: r,
 		IsShared:   true,
+		HarmsAtEnd: harmsAtEnd,
 		Verify:     r.Verify,
 		Batches:    port.Batches{Batch: r.Batch},
 		ByProducts: port.ByProducts{Rank: r.Rank, TellByProduct: r.TellByProduct, Sweep: r.Sweep, There: r.There},

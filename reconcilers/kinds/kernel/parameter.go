@@ -119,10 +119,6 @@ func (parameters) Want(_ context.Context, w *port.World, v single.View[Parameter
 		}
 	}
 	t.Reason, t.Found = difference(v.Now, t.To), originalAfterBoot(v)
-	if legacy := legacyValue(w, name); legacy.file != "" && sysctl.KernelForm(name, legacy.value, v.Now.Value) != value {
-		t.Warnings = append(t.Warnings, port.Warning{Argument: "value", Message: fmt.Sprintf(
-			"%s sets it to %s, and sysctl --system reads that file last. Remove the line there.", legacyFile, legacy.value)})
-	}
 	if module := moduleFor(name); module != "" && isMissingAtBoot(w, module) {
 		t.Warnings = append(t.Warnings, port.Warning{Argument: "name", Message: fmt.Sprintf(
 			"It comes with the module %s, which nothing loads before the boot sets parameters. Declare kernel_module %[1]q {} before it.", module)})
@@ -145,12 +141,6 @@ func withBootFile(w *port.World, v single.View[Parameter]) (Parameter, error) {
 	if means(v.Now.boots) && (late || v.Left.Late == nil) {
 		return to, nil
 	}
-	at := v.Now.boots
-	overridesUsual := readAfter(at.file, file) && at != v.Now.reset && at.file != lateFile(name)
-	if overridesUsual || readAfter(at.file, lateFile(name)) {
-		return to, &port.AttrError{Attr: "value", Summary: "Another file overrides the parameter", Err: fmt.Errorf(
-			"%s sets %s to %s, and is read after golem's own file. Change it there", host.Quoted(at.file), name, at.value)}
-	}
 	text := fmt.Sprintf("# Made by golem: change the scroll, not this file.\n%s = %s\n", name, value)
 	if late {
 		to.Late, file = new(v.Now.late().With(w, text)), lateFile(name)
@@ -160,7 +150,9 @@ func withBootFile(w *port.World, v single.View[Parameter]) (Parameter, error) {
 	} else {
 		to.File, to.Late = v.Now.With(w, text), nil
 	}
-	to.boots = setting{value, file}
+	if !isReadAfterOwn(name, v.Now.boots, v.Now.reset) {
+		to.boots = setting{value, file}
+	}
 	return to, nil
 }
 

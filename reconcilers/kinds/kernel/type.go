@@ -21,7 +21,11 @@ func (m modules) Hooks() single.Hooks[Module] {
 }
 
 // ParameterType returns the resource type of the kind sysctl.
-func ParameterType() *port.ResourceType { return ParameterReconciler.Type() }
+func ParameterType() *port.ResourceType {
+	t := ParameterReconciler.Type()
+	t.HarmsAtEnd = overridingFiles
+	return t
+}
 
 // Hooks implements single.Resource.
 func (p parameters) Hooks() single.Hooks[Parameter] {

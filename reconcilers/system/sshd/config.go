@@ -24,6 +24,14 @@ type Line struct {
 	Text    string
 	// InMatch is true below a Match line, and dependsOnClient if that line asks for an address or a port.
 	InMatch, dependsOnClient bool
+	// MatchLine is the last Match line above, and Match has the Criteria of all Match lines that apply.
+	MatchLine, Match string
+}
+
+// Files reads the files of a host.
+type Files interface {
+	Read(path string) string
+	Glob(pattern string) []string
 }
 
 // Place returns a text like "line 3 of /etc/ssh/sshd_config".
@@ -52,25 +60,27 @@ func ParseLines(text string) (all []Line) {
 }
 
 // readLines returns the settings of outer.File and of its includes, in sshd's order. outer says in which block the file is included.
-func (s *Server) readLines(outer Line, depth int) (all []Line) {
+func readLines(files Files, outer Line, depth int) (all []Line) {
 	const deepest = 16 // as in sshd
 	isOfClient := func(word string) bool {
 		return slices.Contains([]string{"address", "host", "localaddress", "localport", "rdomain"}, strings.ToLower(word))
 	}
 	block := outer
-	for _, line := range ParseLines(s.root.Read(outer.File)) {
+	for _, line := range ParseLines(files.Read(outer.File)) {
 		switch {
 		case line.Keyword == "match":
 			block.InMatch, block.dependsOnClient = true, outer.dependsOnClient || slices.ContainsFunc(line.Words, isOfClient)
+			block.MatchLine, block.Match = line.Text, strings.TrimSpace(outer.Match+" "+Criteria(line.Words))
 		case line.Keyword == "include" && depth < deepest:
 			for _, pattern := range line.Words {
-				for _, file := range s.glob(pattern) {
+				for _, file := range glob(files, pattern) {
 					block.File = file
-					all = append(all, s.readLines(block, depth+1)...)
+					all = append(all, readLines(files, block, depth+1)...)
 				}
 			}
 		default:
 			line.File, line.InMatch, line.dependsOnClient = outer.File, block.InMatch, block.dependsOnClient
+			line.MatchLine, line.Match = block.MatchLine, block.Match
 			all = append(all, line)
 		}
 	}
@@ -78,9 +88,9 @@ func (s *Server) readLines(outer Line, depth int) (all []Line) {
 }
 
 // glob returns the files of an Include line's pattern. As in sshd, a wildcard matches no hidden file.
-func (s *Server) glob(pattern string) []string {
+func glob(files Files, pattern string) []string {
 	isHidden := func(file string) bool { return strings.HasPrefix(path.Base(file), ".") }
-	return slices.DeleteFunc(s.root.Glob(absolute(configDir, pattern)), func(file string) bool { return isHidden(file) && !isHidden(pattern) })
+	return slices.DeleteFunc(files.Glob(absolute(configDir, pattern)), func(file string) bool { return isHidden(file) && !isHidden(pattern) })
 }
 
 func absolute(dir, name string) string {
@@ -112,7 +122,7 @@ func (s *Server) WithDropIn(dropIn, text string) (*Server, bool) {
 			continue
 		}
 		for _, pattern := range patterns {
-			files := s.glob(pattern)
+			files := glob(s.root, pattern)
 			if isMatch, _ := path.Match(absolute(configDir, pattern), dropIn); isMatch { // a bad pattern matches nothing
 				files = slices.Compact(slices.Sorted(slices.Values(append(files, dropIn))))
 			}

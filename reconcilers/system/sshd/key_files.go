@@ -22,7 +22,7 @@ func (s *Server) keyFiles(ctx context.Context, a account, words []string) (files
 	for _, name := range s.withQuotedNames(words) {
 		file := absolute(a.home, tokens.Replace(name))
 		if strings.ContainsAny(file, "*?[") && s.expandsWildcards(ctx) {
-			files = append(files, s.glob(strings.ReplaceAll(file, "[!", "[^"))...)
+			files = append(files, glob(s.root, strings.ReplaceAll(file, "[!", "[^"))...)
 		} else {
 			files = append(files, file)
 		}

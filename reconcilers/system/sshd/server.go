@@ -2,6 +2,7 @@
 // settings, and reads the account and key files as they are now.
 //
 //   - server.go reads the settings that apply to a user, and config.go the lines that they come from.
+//   - overrides.go finds the lines that hide another, without asking sshd.
 //   - account.go reads the accounts, and admit.go decides whether the settings admit one.
 //   - login.go answers whether a user can log in, and expiry.go until when.
 //   - keys.go parses the lines of authorized_keys, key_files.go finds those files, and key_rules.go judges a line.
@@ -43,7 +44,7 @@ type settingsOrError struct {
 // New returns the sshd of a host. That sshd need not be installed.
 func New(h *host.Host) *Server {
 	s := &Server{host: h, root: rootfs.Root(h.Root), answers: map[string]settingsOrError{}}
-	s.lines = s.readLines(Line{File: ConfigFile}, 0)
+	s.lines = ReadConfig(s.root)
 	return s
 }
 

@@ -1,7 +1,6 @@
 package edit
 
 import (
-	"fmt"
 	"net/netip"
 	"path"
 	"regexp"
@@ -19,19 +18,24 @@ import (
 type firstWins struct {
 	// subjects returns the words under which to look for the lines that may hide a line.
 	subjects func(fields []string) []string
-	// whyHidden returns a warning if the line above, of that number, takes the place of a line of g, and otherwise "".
-	whyHidden func(g *scrolls.Glyph, own, above []string, number int) string
+	// whyHidden returns a harm if the line above, of that number, takes the place of a line of g, and otherwise nil.
+	whyHidden func(g *scrolls.Glyph, own, above []string, number int) *port.Harm
+	// allowsSeveral is true if a scroll may mean to declare both lines.
+	allowsSeveral bool
 }
 
 func firstWinsOf(file string) *firstWins {
 	switch {
 	case file == "/etc/hosts":
-		return &firstWins{hostNames, whyAddressIsHidden}
+		return &firstWins{hostNames, whyAddressIsHidden, true}
 	case path.Base(file) == "pg_hba.conf":
-		return &firstWins{func([]string) []string { return []string{""} }, whyRuleIsHidden}
+		return &firstWins{func([]string) []string { return []string{""} }, whyRuleIsHidden, false}
 	}
 	return nil
 }
+
+// IsFirstWins reports whether Shadows knows the format of a file.
+func IsFirstWins(file string) bool { return firstWinsOf(file) != nil }
 
 // Shadows finds the declared lines of one file that an earlier line hides.
 type Shadows struct {
@@ -40,16 +44,15 @@ type Shadows struct {
 	fields    [][]string
 	bySubject map[string][]int // indexes of lines, ascending
 	glyphs    []*scrolls.Glyph
-	file      string
 }
 
-// NewShadows reads the planned content of a file. glyphs are all those of the scroll.
-func NewShadows(file string, content []byte, glyphs []*scrolls.Glyph) *Shadows {
-	s := &Shadows{format: firstWinsOf(file), bySubject: map[string][]int{}, glyphs: glyphs, file: file}
+// NewShadows reads the planned content of a file. glyphs are all those of that file.
+func NewShadows(file, content string, glyphs []*scrolls.Glyph) *Shadows {
+	s := &Shadows{format: firstWinsOf(file), bySubject: map[string][]int{}, glyphs: glyphs}
 	if s.format == nil {
 		return s
 	}
-	for line := range strings.Lines(string(content)) {
+	for line := range strings.Lines(content) {
 		fields := fieldsOf(line)
 		for _, subject := range s.format.subjects(fields) {
 			s.bySubject[subject] = append(s.bySubject[subject], len(s.lines))
@@ -65,45 +68,41 @@ func fieldsOf(line string) []string {
 	return strings.Fields(line)
 }
 
-// Warning returns a warning about the first line of a line or region glyph that an earlier line hides, or "".
-func (s *Shadows) Warning(g *scrolls.Glyph) string {
+// Harms returns the harm of a line or region glyph with a line that an earlier one hides, or nil. It prefers a certain harm.
+func (s *Shadows) Harms(g *scrolls.Glyph) (doubtful []port.Harm) {
 	if s.format == nil || OnlyRemoves(g) || port.Secret(g) {
-		return ""
+		return nil
 	}
-	for line := range strings.Lines(declaredText(g)) {
+	for line := range strings.Lines(DeclaredText(g)) {
 		own := fieldsOf(line)
 		for _, subject := range s.format.subjects(own) {
 			for _, i := range s.bySubject[subject] {
 				if slices.Equal(s.fields[i], own) {
 					break
 				}
-				if why := s.format.whyHidden(g, own, s.fields[i], i+1); why != "" && !s.isManaged(s.lines[i]) {
-					return why
+				h := s.format.whyHidden(g, own, s.fields[i], i+1)
+				if h == nil || s.isMeant(g, s.lines[i]) {
+					continue
 				}
+				if h.Argument, h.Left = "path", "it has no effect: "+h.What; !h.IsDoubtful {
+					return []port.Harm{*h}
+				}
+				doubtful = []port.Harm{*h}
 			}
 		}
 	}
-	return ""
+	return doubtful
 }
 
-func declaredText(g *scrolls.Glyph) string {
+// DeclaredText returns the text of a line or a region.
+func DeclaredText(g *scrolls.Glyph) string {
 	return port.Str(g.Attrs, "line") + port.Str(g.Attrs, "content")
 }
 
-// isManaged reports whether an edit of the scroll declares, replaces or removes a line. The author knows of the line then.
-func (s *Shadows) isManaged(line string) bool {
-	return slices.ContainsFunc(s.glyphs, func(g *scrolls.Glyph) bool {
-		isEdit := g.Kind == LineKind.Name || g.Kind == RegionKind.Name
-		if !isEdit || pathOf(g.Attrs) != s.file {
-			return false
-		}
-		if slices.Contains(strings.Split(declaredText(g), "\n"), line) {
-			return true
-		}
-		match := port.Str(g.Attrs, "match")
-		matches, _ := regexp.MatchString(match, line) // checked when loaded
-		return match != "" && matches
-	})
+// isMeant reports whether g itself declares the line that hides one of its own, or another glyph does where the format allows that.
+func (s *Shadows) isMeant(g *scrolls.Glyph, line string) bool {
+	declares := func(g *scrolls.Glyph) bool { return slices.Contains(strings.Split(DeclaredText(g), "\n"), line) }
+	return declares(g) || (s.format.allowsSeveral && slices.ContainsFunc(s.glyphs, declares))
 }
 
 // beforeLine returns the argument that puts an edit above a line that begins with some words.
@@ -112,7 +111,7 @@ func beforeLine(words []string) string {
 	for _, word := range words {
 		quoted = append(quoted, regexp.QuoteMeta(word))
 	}
-	return fmt.Sprintf("before = %q", `^\s*`+strings.Join(quoted, `\s+`)+`\s`)
+	return "before = " + scrolls.Quote(`^\s*`+strings.Join(quoted, `\s+`)+`\s`)
 }
 
 // addressOf parses an IP address, and returns the invalid address for any other text.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/reconcilers/port"
 	"golem/scrolls"
 )
 
@@ -61,15 +62,21 @@ func coversNames(outer, inner string) bool {
 }
 
 // whyRuleIsHidden implements firstWins.whyHidden for pg_hba.conf.
-func whyRuleIsHidden(_ *scrolls.Glyph, own, above []string, number int) string {
+func whyRuleIsHidden(_ *scrolls.Glyph, own, above []string, number int) *port.Harm {
 	rule, isRule := parseHBARule(own)
 	first, isFirstRule := parseHBARule(above)
 	if !isRule || !isFirstRule {
-		return ""
+		return nil
 	}
 	if !first.covers(rule) || first.method == rule.method {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("PostgreSQL takes the first rule that fits, and that is line %d: %s. To come first, write %s.",
-		number, strings.Join(first.words, " "), beforeLine(first.words[:len(first.words)-1]))
+	return &port.Harm{
+		What:       fmt.Sprintf("PostgreSQL takes the first rule that fits, and that is line %d: %s", number, strings.Join(first.words, " ")),
+		Cures:      []string{beforeLine(first.words[:len(first.words)-1])},
+		IsDoubtful: first.asksPassword() && rule.asksPassword(),
+	}
 }
+
+// asksPassword reports whether a rule admits a user by the password in the database.
+func (r hbaRule) asksPassword() bool { return r.method == "md5" || r.method == "scram-sha-256" }

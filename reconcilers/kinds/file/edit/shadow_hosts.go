@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/reconcilers/port"
 	"golem/scrolls"
 )
 
@@ -21,17 +22,24 @@ func hostNames(fields []string) (names []string) {
 }
 
 // whyAddressIsHidden implements firstWins.whyHidden for /etc/hosts. A name may have one address of each family.
-func whyAddressIsHidden(g *scrolls.Glyph, own, above []string, number int) string {
+func whyAddressIsHidden(g *scrolls.Glyph, own, above []string, number int) *port.Harm {
 	address, first, names := addressOf(own[0]), addressOf(above[0]), hostNames(own)
 	if address == first || address.Is4() != first.Is4() {
-		return ""
+		return nil
 	}
 	isOwn := func(name string) bool { return slices.Contains(names, strings.ToLower(name)) }
 	name := above[1+slices.IndexFunc(above[1:], isOwn)]
-	why := fmt.Sprintf("Line %d gives %s the address %s first, so programs use that one.", number, name, first)
-	hasOtherNames := slices.ContainsFunc(above[1:], func(name string) bool { return !isOwn(name) })
-	if g.Kind != LineKind.Name || g.Attrs["match"] != nil || hasOtherNames {
-		return fmt.Sprintf("%s To come first, write %s.", why, beforeLine(above[:1]))
+	h := &port.Harm{
+		What:       fmt.Sprintf("line %d gives %s the address %s first, so programs use that one", number, name, first),
+		Cures:      []string{beforeLine(above[:1])},
+		IsDoubtful: above[0] == ownAddress,
 	}
-	return fmt.Sprintf("%s To replace that line, write match = %q.", why, `^[^#]*\s`+regexp.QuoteMeta(name)+`(\s|$)`)
+	hasOtherNames := slices.ContainsFunc(above[1:], func(name string) bool { return !isOwn(name) })
+	if g.Kind == LineKind.Name && g.Attrs["match"] == nil && !hasOtherNames {
+		h.Cures = []string{"match = " + scrolls.Quote(`^[^#]*\s`+regexp.QuoteMeta(name)+`(\s|$)`) + " # replaces that line"}
+	}
+	return h
 }
+
+// ownAddress is the address that Debian gives the host's own name. A list of all hosts names this one again, and means the same host.
+const ownAddress = "127.0.1.1"
