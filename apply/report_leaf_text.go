@@ -248,6 +248,13 @@ func (f Failure) writeText(out *plan.Printer, b *strings.Builder) {
 		}
 	}
 	if f.Hint != "" {
-		write(textIndent, "hint: "+f.Hint)
+		advice, cures, _ := strings.Cut(f.Hint, ":\n  ")
+		if cures != "" {
+			advice += ":"
+		}
+		write(textIndent, "hint: "+advice)
+		for line := range strings.Lines(cures) { // HCL must not be wrapped
+			fmt.Fprintf(b, "%s%s\n", indent(textIndent+2), plan.Printable(strings.TrimSuffix(strings.TrimPrefix(line, "  "), "\n")))
+		}
 	}
 }

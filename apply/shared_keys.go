@@ -148,7 +148,7 @@ func (x *executor) nextBatch(turns []*port.Turn) []*port.Turn {
 // updateShares returns a write that journals the leaf's use of keys that other leaves also declare, where no step has
 // recorded it. If the leaf did not succeed, it stays an owner of the keys that it no longer declares.
 func (x *executor) updateShares(leaf string, outcome state.Outcome) func(*state.Tx) error {
-	var writes []func(*state.Tx) error
+	writes := x.recordNewSources(leaf, outcome)
 	for _, s := range x.plan.SharesOf(leaf) {
 		current, after := x.shared.currentGlyph(s), x.shared.wanted[s]
 		if after == nil || !plan.SameContent(current, after) || plan.SameShares(current, after) {

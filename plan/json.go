@@ -138,7 +138,7 @@ func (p *Plan) ChangesJSON() []ChangeJSON {
 func (p *Plan) Outline() Document {
 	d := Document{
 		FormatVersion: FormatVersion, Name: p.Name, Host: p.Host, Revision: p.Revision,
-		Updates: len(p.Updates) - p.newSourceCount, Due: []string{}, Recovers: p.Recovers, Busy: p.Busy, Pending: p.Pending.JSON(),
+		Updates: len(p.Updates), Due: []string{}, Recovers: p.Recovers, Busy: p.Busy, Pending: p.Pending.JSON(),
 		LeftOut: p.excludedByUser(), Unplanned: p.Unplanned, LostRuns: p.Lost, Needs: p.leafNeeds(), Data: p.Data, Reboot: p.Reboot, Units: unitsJSON(p.Effects(), p.actionCounts()), Summary: p.Summary(), Unknown: []string{}, ByProducts: []string{},
 		Remains: []Remaining{}, Reboots: p.Reboots, Paused: p.Paused, Upgrade: p.Upgrade, Warnings: p.Warnings, Backups: p.listBackups(),
 		NotInEffect: append([]effect.Finding{}, p.NotInEffect...), Checkpoints: p.Checkpoints, WaitsForBoot: p.WaitsForBoot,

@@ -9,8 +9,14 @@ import (
 	"golem/state"
 )
 
-// describeNewSources adds a change for each glyph that has a new URL and its old checksum. The apply must download that URL to
-// prove it (ADR 0210), although the host stays as it is.
+// A NewSource is a glyph that has a new URL and its old checksum. The apply must download that URL to prove it (ADR 0210),
+// although the host stays as it is.
+type NewSource struct {
+	Turn     *port.Turn
+	Old, New *scrolls.Glyph
+}
+
+// describeNewSources lists Plan.NewSources, and shows each as a change.
 func (pl *planner) describeNewSources() {
 	if pl.Back != nil || len(pl.editedGlyphs) == 0 {
 		return
@@ -24,8 +30,7 @@ func (pl *planner) describeNewSources() {
 				}
 				reason := "a new source with the old sha256; apply downloads it, and fails if it has other bytes"
 				t.Changes = append(t.Changes, port.Change{Key: key, Kind: g.Kind, Op: state.Replace, Effect: port.EffectRecord, Reason: reason})
-				pl.plan.Updates = append(pl.plan.Updates, Update{Key: key, Leaf: g.Leaf, Glyph: g})
-				pl.plan.newSourceCount++
+				pl.plan.NewSources = append(pl.plan.NewSources, NewSource{t, pl.applied[key].Glyph, g})
 				return true
 			})
 		}

@@ -70,6 +70,8 @@ type Plan struct {
 	AllChecks, Checks []Check
 	// Updates lists the keys whose journal entry changes although the host does not.
 	Updates []Update
+	// NewSources lists the changes that only record a proven URL.
+	NewSources []NewSource
 	// NewClaims has the scroll's claims after the run, or is nil if the journal already has the same.
 	NewClaims state.Claims
 	// MovedDirs lists the directories that were moved and replaced by a symlink since the last run. The plan uses their
@@ -109,7 +111,6 @@ type Plan struct {
 
 	sharedKeys     map[scrolls.Key]*sharedKey // nil if there is none
 	sharesByLeaf   map[string][]*Share
-	newSourceCount int  // the Updates that are shown as changes, for their new URLs
 	changesHolders bool // the scroll begins or stops to share a key with another scroll
 
 	isDeclaredBefore func(key, other scrolls.Key) bool // see port.World.Before
@@ -284,7 +285,7 @@ func (p *Plan) Terse() *Plan {
 // Empty reports whether the run has no steps, cleanup, recovery, triggers or checks. It may still have Updates.
 func (p *Plan) Empty() bool {
 	acts := func(t *port.Turn) bool { return t.Step != nil || t.Postpone }
-	changesRecords := p.changesHolders || p.newSourceCount > 0
+	changesRecords := p.changesHolders || len(p.NewSources) > 0
 	hasSteps := changesRecords || p.restoresData() || slices.ContainsFunc(p.Leaves, func(l *Leaf) bool { return slices.ContainsFunc(l.Turns, acts) })
 	// Merely dropping a by-product from the journal can wait for a run that has other work.
 	hasCleanup := slices.ContainsFunc(p.Wave, func(t *port.Turn) bool { return t.Acts || !t.ByProduct() })

@@ -48,7 +48,7 @@ type ByProductView struct {
 
 // View returns the printable content of the plan.
 func (p *Plan) View() *View {
-	v := &View{Head: p.Head, Empty: p.Empty(), Effects: p.Effects(), Backups: p.listBackups(), Updates: len(p.Updates) - p.newSourceCount, Summary: p.Summary()}
+	v := &View{Head: p.Head, Empty: p.Empty(), Effects: p.Effects(), Backups: p.listBackups(), Updates: len(p.Updates), Summary: p.Summary()}
 	for _, leaf := range p.Leaves {
 		v.Leaves = append(v.Leaves, LeafView{leaf.Path, leaf.Gone, p.withLabels(leaf.Changes()), leaf.Needs, leaf.InModule})
 	}

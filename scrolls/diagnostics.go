@@ -10,6 +10,8 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/zclconf/go-cty/cty"
+
+	"golem/internal/pattern"
 )
 
 // Diagnostics is an error that holds all problems of a scroll, with their positions. Write prints them with source
@@ -33,6 +35,12 @@ func (d *Diagnostics) Error() string {
 // maxDiagnostics limits the diagnostics that Write prints, since one wrong variable can cause thousands.
 const maxDiagnostics = 100
 
+// cureLines matches the indented lines of HCL that end a detail. A break would make them invalid.
+var cureLines = pattern.Of(`:(\n  .*)+\z`)
+
+// unbrokenSpace stands for a space while a detail is wrapped. No printable text has it.
+const unbrokenSpace = "\x00"
+
 // Write prints the diagnostics with file, line and snippet, wrapped at width columns. Terminal control characters are
 // replaced by "?".
 func (d *Diagnostics) Write(w io.Writer, width uint, color bool) error {
@@ -52,7 +60,12 @@ func (d *Diagnostics) Write(w io.Writer, width uint, color bool) error {
 			shown.Subject, shown.Context = printableRange(shown.Subject), printableRange(shown.Context)
 			files[shown.Subject.Filename] = file
 		}
-		if err := hcl.NewDiagnosticTextWriter(w, files, width, color).WriteDiagnostic(&shown); err != nil {
+		var text strings.Builder
+		shown.Detail = cureLines().ReplaceAllStringFunc(shown.Detail, func(cures string) string { return strings.ReplaceAll(cures, " ", unbrokenSpace) })
+		if err := hcl.NewDiagnosticTextWriter(&text, files, width, color).WriteDiagnostic(&shown); err != nil {
+			return err
+		}
+		if _, err := io.WriteString(w, strings.ReplaceAll(text.String(), unbrokenSpace, " ")); err != nil {
 			return err
 		}
 	}

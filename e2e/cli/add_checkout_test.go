@@ -36,7 +36,7 @@ func TestACopyOfAModuleKeepsItsLineEndingsInACloneThatConvertsThem(t *testing.T)
 
 	b.Must(os.Remove(filepath.Join(b.Dir, attributes))) // as in the copy of an older golem
 	commitAndClone("without")
-	harness.Says(t, in.Must(t, 0, "validate", "without").Stderr, "Warning: Program has Windows line endings")
+	harness.Says(t, in.Must(t, 1, "validate", "without").Stderr, "Error: Program has Windows line endings")
 	harness.SaysAll(t, in.Must(t, 0, "add", "--update", "postgresql", "repo").Stdout, "up to date", "added .gitattributes")
 	harness.Says(t, b.Read(attributes), "eol=lf")
 

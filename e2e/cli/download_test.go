@@ -94,7 +94,8 @@ func TestANewURLWithTheOldChecksumIsDownloadedOnce(t *testing.T) {
 			apply(0, 0, "/1.0.tgz", "one")
 
 			server.Close()
-			harness.Says(t, apply(0, 0, "/1.1.tgz", "one"), "The source is new, and its sha256 is not")
+			harness.Says(t, apply(3, 0, "/1.1.tgz", "one"), "apply again when the server answers")
+			harness.Hides(t, "no effect on the host", run(2, 0, "plan", "--detailed-exitcode"))
 		})
 	}
 }

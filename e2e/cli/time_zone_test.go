@@ -2,13 +2,12 @@ package cli
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"golem/e2e/internal/harness"
 )
 
-func TestANewTimeZoneGetsAWarningIfItsNameStaysStale(t *testing.T) {
+func TestANewTimeZoneIsRefusedIfItsNameStaysStale(t *testing.T) {
 	t.Parallel()
 	const block = `file "/etc/timezone" { content = "Europe/Berlin\n" }`
 	for _, c := range []struct {
@@ -26,9 +25,10 @@ func TestANewTimeZoneGetsAWarningIfItsNameStaysStale(t *testing.T) {
 			s.Write(t, "etc/timezone", c.old)
 		}
 		s.Declare(t, fmt.Sprintf("name = \"a\"\nlink \"/etc/localtime\" { target = \"/usr/share/zoneinfo/%s\" }\n%s\n", c.zone, c.more))
-		plan := s.Run(t, 0, "plan").Stdout
-		if strings.Contains(plan, "Warnings") != c.isStale || strings.Contains(plan, block) != c.isStale {
-			t.Errorf("%+v plans:\n%s", c, plan)
+		if c.isStale {
+			harness.Says(t, s.Run(t, 1, "plan").Stderr, block)
+		} else {
+			harness.Hides(t, "Warnings", s.Run(t, 0, "plan").Stdout)
 		}
 	}
 }

@@ -324,7 +324,7 @@ func testQuietPrintsNoWarningOfATrigger(f *bootedFleet) {
 command "tell" {
   run          = ["true"]
   undo         = ["true"]
-  triggered_by = ["file:/etc/tpyo"]
+  triggered_by = ["/etc/tpyo"]
 }`)
 	apply := func() string {
 		a := f.on(0, "web1,web2", "apply", "--auto-approve", "--quiet", "typo.hcl")

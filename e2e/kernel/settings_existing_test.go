@@ -77,7 +77,7 @@ func testSysctlConfIsNamed(t *testing.T, m *machine.Machine) {
 	m.Sh("echo net.core.somaxconn=111 >>/etc/sysctl.conf")
 	defer m.Sh("sed -i /somaxconn=111/d /etc/sysctl.conf")
 	m.Declare(sysctlOf("net.core.somaxconn", "2222"))
-	harness.Says(t, m.Plan(), "/etc/sysctl.conf sets it to 111, and sysctl --system reads that file last")
+	harness.Says(t, m.Golem(1, "plan", machine.Site).Stderr, "/etc/sysctl.conf sets net.core.somaxconn to 111, and sysctl --system reads that file last")
 }
 
 func testValuesByMeaning(t *testing.T, m *machine.Machine) {

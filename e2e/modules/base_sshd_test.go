@@ -47,7 +47,7 @@ func TestSshdDoesNotLockOutWhoAppliesIt(t *testing.T) {
 	refusedIn(inPlan, byKey, "This would lock ada out: sshd would not admit", `users = ["bob"]`)
 
 	m.Write("/etc/ssh/sshd_config.d/00-earlier.conf", "PasswordAuthentication yes\n")
-	refused(byKey, `overrides "PasswordAuthentication no"`)
+	refusedIn(inPlan, byKey, `00-earlier.conf has "PasswordAuthentication yes"`)
 	m.Sh("rm /etc/ssh/sshd_config.d/00-earlier.conf")
 
 	// A second factor needs no password.

@@ -19,7 +19,7 @@ func TestAFirstPlan(t *testing.T) {
 		machine.Rule{Name: "NamesKernelsBootLoadersAndServers", Test: testAPlanNamesKernelsBootLoadersAndServers},
 		machine.Rule{Name: "FindsTheMissingProgramOfEveryKind", Test: testAPlanFindsTheMissingProgramOfEveryKind},
 		machine.Rule{Name: "RefusesOnlyIfNothingCanBringTheProgram", Test: testAPlanRefusesOnlyIfNothingCanBringTheProgram},
-		machine.Rule{Name: "WarnsOfACronJobWithoutCron", Test: testAPlanWarnsOfACronJobWithoutCron},
+		machine.Rule{Name: "WarnsOfACronJobWithoutCron", Test: testAPlanRefusesACronJobWithoutCron},
 		machine.Rule{Name: "IsFollowedByAptsProgress", Test: testATerminalShowsAptsProgress},
 		machine.Rule{Name: "OfADestroyAdvisesNoCommandThatCannotRun", Test: testADestroyAdvisesNoCommandThatCannotRun},
 	)
@@ -107,12 +107,13 @@ func testAPlanFindsTheMissingProgramOfEveryKind(t *testing.T, m *machine.Machine
 	m.Sh("test -e /srv/other && ! grep -q ' large:' /var/log/dpkg.log")
 }
 
-func testAPlanWarnsOfACronJobWithoutCron(t *testing.T, m *machine.Machine) {
+func testAPlanRefusesACronJobWithoutCron(t *testing.T, m *machine.Machine) {
 	const job = `file "/etc/cron.d/job" { content = "@daily root true\n" }` + "\n"
 	m.Repo(machine.Package{Name: "cron"})
 	m.Declare(job)
-	harness.Says(t, m.Plan(), `This host has no cron, so the job never runs. Declare apt "cron" {}`)
-	m.Declare(job + `apt "cron" {}`)
+	said := m.Golem(1, "plan", machine.Site).Stderr
+	harness.Says(t, said, "this host has no cron, so the job never runs")
+	m.Declare(job + harness.Cures(t, said)[0])
 	if plan := m.Plan(); strings.Contains(plan, "no cron") {
 		t.Error(plan)
 	}

@@ -85,8 +85,8 @@ func testDrawnPathsAndValuesArriveAsOneWord(t *testing.T, m *machine.Machine) {
 func testThePlanNamesShellWordsAndSecrets(t *testing.T, m *machine.Machine) {
 	m.Declare(`command "a" { run = ["echo", "a=1", ">>", "/etc/x.conf"] }
 `)
-	plan := strings.Join(strings.Fields(m.Plan()), " ")
-	harness.SaysAll(t, plan, `runs echo a=1 ">>" /etc/x.conf`, `write run = "echo a=1 >> /etc/x.conf"`)
+	m.Declare("command \"a\" {\n" + harness.Cures(t, m.Golem(1, "plan", machine.Site).Stderr)[0] + "\n}\n")
+	harness.Says(t, m.Plan(), "echo a=1 >> /etc/x.conf")
 	m.Declare(`command "b" { run = "login ${sensitive("hunter2")}" }`)
 	refusal := m.Golem(1, "plan", machine.Site).Stderr
 	harness.Says(t, refusal, `"run" has a secret`)

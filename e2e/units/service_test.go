@@ -16,7 +16,7 @@ func TestFoundRunningIsLeftRunning(t *testing.T) {
 	before, pid := m.Print(), m.PID("runs")
 	m.Declare(`service "runs" {
   state     = "running"
-  reload_on = ["file:/etc/runs.conf"]
+  reload_on = ["/etc/runs.conf"]
 }`)
 	m.Apply()
 	m.Declare("")

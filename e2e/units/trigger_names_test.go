@@ -11,6 +11,7 @@ import (
 func TestATriggerFiresForAKeyAsPeopleTypeIt(t *testing.T) {
 	t.Parallel()
 	m := machine.Boot(t)
+	more := `, "file:/etc/shop:8008.conf"`
 	declare := func(release, conf string) {
 		m.Sh("mkdir -p /tmp/r && cd /tmp/r && echo " + release + " >version && tar -czf /srv/shop-" + release + ".tar.gz version")
 		m.Declare(`
@@ -18,13 +19,14 @@ archive "/opt/shop" { source = "/srv/shop-` + release + `.tar.gz" }
 file "/etc/shop:8080.conf" { content = "` + conf + `" }
 process "shop" {
   command    = ["/bin/sleep", "infinity"]
-  restart_on = ["archive:/opt/shop", "file:/etc/shop:8080.conf", "file:/etc/shop:8008.conf"]
+  restart_on = ["archive:/opt/shop", "file:/etc/shop:8080.conf"` + more + `]
 }`)
 	}
 	pid := func() string { return m.Must("systemctl", "show", "-P", "MainPID", "shop.service") }
 	declare("1.0", "a")
-	harness.Says(t, m.Plan(), `No glyph has the key "file:/etc/shop:8008.conf", so restart_on never fires for it. Did you mean "file:/etc/shop:8080.conf"?`)
-	harness.Says(t, m.Plan("--json"), `"argument": "restart_on"`)
+	harness.Says(t, m.Golem(1, "plan", machine.Site).Stderr, `no glyph has the key "file:/etc/shop:8008.conf", so restart_on never fires for it`)
+	more = ""
+	declare("1.0", "a")
 	m.Apply()
 	for _, step := range []struct {
 		name string
@@ -43,6 +45,8 @@ process "shop" {
 
 	m.Write("/srv/other.hcl", "name = \"other\"\nfile \"/etc/shop:8008.conf\" { content = \"\" }\n")
 	m.Golem(0, "apply", "--auto-approve", "/srv/other.hcl")
+	more = `, "file:/etc/shop:8008.conf"`
+	declare("1.0", "b")
 	if plan := m.Plan(); strings.Contains(plan, "never fires") {
 		t.Errorf("another scroll has the key, and the plan warns:\n%s", plan)
 	}

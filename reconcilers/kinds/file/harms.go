@@ -95,7 +95,8 @@ func mistypedPathHarms(w *port.World, t *port.Turn) (all []port.Harm) {
 		h.Where += ", or else correct the path"
 	}
 	for _, g := range t.Set {
-		if h.Key = g.Key; replacesLine(g) {
+		if isFromJournal := g.At.Filename == ""; replacesLine(g) && !isFromJournal { // nobody can correct a revision
+			h.Key = g.Key
 			all = append(all, h)
 		}
 	}

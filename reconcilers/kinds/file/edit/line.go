@@ -26,7 +26,7 @@ var LineKind = port.Kind{
 			"those two. With `match`, it replaces the line that matches, and is added only if none does. `ensure = \"absent\"` " +
 			"removes every equal line, or every line that matches.\n\n" +
 			"If the path is a link, golem edits the real file. In the key, `absent:` stands before the text of a line that is to " +
-			"be absent, and a `match` replaces the text. golem creates a missing file. When you remove the glyph from the scroll, " +
+			"be absent, and a `match` replaces the text. golem creates a missing file, but not for a `match`. When you remove the glyph from the scroll, " +
 			"only golem's line is removed, and the lines that it replaced or removed come back. A line that was there before " +
 			"golem stays. A file that golem created is removed if nothing else was added.",
 		Attrs: []scrolls.Attr{
