@@ -86,7 +86,7 @@ func (x *executor) writeLeaf(ctx context.Context, leaf *plan.Leaf) (run *leafRun
 	if run.failure == nil && !leaf.GoesOn {
 		run.failure, err = x.prepareHolderChanges(leaf.Path)
 	}
-	if run.failure == nil && err == nil && x.hasNewSource(leaf.Path) {
+	if run.failure == nil && err == nil && hasNewSource(x.plan, leaf) {
 		err = x.ensureBegun()
 	}
 	return run, err

@@ -9,8 +9,8 @@ import (
 	"golem/state"
 )
 
-func (x *executor) hasNewSource(leaf string) bool {
-	return slices.ContainsFunc(x.plan.NewSources, func(s plan.NewSource) bool { return s.Turn.Leaf == leaf })
+func hasNewSource(p *plan.Plan, leaf *plan.Leaf) bool {
+	return slices.ContainsFunc(p.NewSources, func(s plan.NewSource) bool { return s.Turn.Leaf == leaf.Path })
 }
 
 // recordNewSources returns the writes that journal the proven URLs of a leaf that has succeeded.

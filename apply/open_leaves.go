@@ -57,7 +57,7 @@ func (x *executor) lightWorkOfLeaf(leaf *plan.Leaf) *lightWork {
 		return nil
 	}
 	work := x.lightTriggersOf(leaf, x.plannedTriggers(leaf.Path))
-	if work == nil || sharesChangingKey(x.plan, leaf) {
+	if work == nil || sharesChangingKey(x.plan, leaf) || hasNewSource(x.plan, leaf) {
 		return nil
 	}
 	work.turns = leaf.Turns

@@ -2,6 +2,7 @@ package enginetest
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
@@ -56,6 +57,8 @@ func TestAChangeSchedulesTriggersAndChecks(t *testing.T) {
 	} {
 		t.Run(c.rule, func(t *testing.T) {
 			h := newBootedTree(t)
+			h.must(os.Mkdir(h.root+"/d", 0o755))
+			h.write("/d/conf", "")
 			h.apply(strings.ReplaceAll(c.scroll, "#", "1"))
 			equal(t, "due", due(h.plan(strings.ReplaceAll(c.scroll, "#", "2"))), c.want)
 		})

@@ -10,7 +10,7 @@ import (
 func TestATextRunsInTheProgramOfItsFirstLine(t *testing.T) {
 	temp := t.TempDir()
 	t.Setenv("TMPDIR", temp)
-	filled, err := Fill("#!/bin/bash\na=(%s)\necho \"${a[0]}\"\n", "a b")
+	filled, err := Fill("#!/bin/bash\necho {1,2}%s\n", "a b")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -23,7 +23,7 @@ func TestATextRunsInTheProgramOfItsFirstLine(t *testing.T) {
 		{Words("#!/usr/bin/env bash\necho {1..2}\n"), "1 2\n", 0},
 		{Words("#!/bin/sh -\nfalse | true\ncat\n"), "input", 0},
 		{Words("#!/usr/bin/env -S awk -f\nBEGIN { print \"100%s\"; exit 7 }\n"), "100%s\n", 7},
-		{filled, "a b\n", 0},
+		{filled, "1a b 2a b\n", 0},
 	} {
 		argv := Interpreted(c.argv)
 		command := exec.Command(argv[0], argv[1:]...)

@@ -129,7 +129,7 @@ func TestADropInTakesItsPlaceAmongTheOthersAndNoHiddenFileCounts(t *testing.T) {
 	s := newServer(t, "", map[string]string{
 		ConfigFile: "Port 1\r\ninclude sshd_config.d/*.conf\r\nport=3 # last\r\n", dir + "a.conf": "Port 2\nMatch User a\n", dir + "c.conf": "", dir + ".new.conf": "Port 9",
 	})
-	if got := fmt.Sprint(s.Lines("Port")[1:]); got != "[{"+dir+"a.conf 1 port [2] Port 2 false false} {"+ConfigFile+" 3 port [3] port=3 # last false false}]" {
+	if got := fmt.Sprint(s.Lines("Port")[1:]); got != "[{"+dir+"a.conf 1 port [2] Port 2 false false  } {"+ConfigFile+" 3 port [3] port=3 # last false false  }]" {
 		t.Errorf("the lines are %s", got)
 	}
 	with, isIncluded := s.WithDropIn(dir+"b.conf", "Port 4")
