@@ -38,5 +38,5 @@ func TestTheTemplatesPageWorksAsWritten(t *testing.T) {
 	harness.Says(t, b.Read("tree/etc/nginx/snippets/shop.conf"), "proxy_pass http://shop;")
 
 	b.Write("web/main.hcl", strings.Replace(page.snippet("call"), "size", "szie", 1))
-	harness.Says(t, b.Want(1, "validate", "web").Stderr, `Did you mean "size"?`)
+	harness.Says(t, b.Want(1, "validate", "web").Stderr, `Write this as its name: size`)
 }
