@@ -9,7 +9,6 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/kinds/file/edit"
-	"golem/reconcilers/kinds/file/formats"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -102,7 +101,7 @@ func adoptEntry(_ context.Context, w *port.World, id string) (scrolls.Attrs, err
 	for _, places := range []bool{false, true} { // a number may be a name or a list index
 		if key := keyOf(steps, places); !there && key != nil {
 			a["key"] = key
-			if value, there, err = formats.Get(format, content, edit.EntrySetting(a)); err != nil {
+			if value, there, err = edit.GetEntry(a, content); err != nil {
 				return nil, port.Refuse("%s: %v", host.Quoted(pathOf(a)), err)
 			}
 		}

@@ -75,6 +75,9 @@ func cures(t *port.Turn, glyphs []*scrolls.Glyph, mode int) (lines []string, whe
 // plan, so there a harm is the error of the step.
 func refuseHarms(w *port.World, t *port.Turn) error {
 	t.Harms = append(exposures(w, t, &t.Replacement.From, &t.Replacement.To, glyphsIn(t.Step.After)), mistypedPathHarms(w, t)...)
+	if t.Step.After != nil {
+		t.Harms = append(t.Harms, entryHarms(t, t.Step.After.Layers, &t.Replacement.To)...)
+	}
 	for _, h := range t.Harms {
 		if w.Applying && !w.RollsBack && t.CreatesOrChanges(h.Key) {
 			return &harmError{phrases.WithHint("refuse "+string(h.Key)+": "+h.What, h.Advice())}

@@ -35,6 +35,7 @@ func (t *turn) finish() error {
 	t.takeEntries(entries)
 	if len(t.Step.Glyphs) == 0 && !entries.parted {
 		t.Step, t.Acts = nil, false
+		t.Harms = entryHarms(t.Turn, t.edits, &t.seen.current)
 		t.Seen, t.Leaves = t.seen.current, t.seen.onHost
 		return nil
 	}

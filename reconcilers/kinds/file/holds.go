@@ -76,12 +76,12 @@ func (o *observed) editHolds(kind *port.Kind, g *scrolls.Glyph) bool {
 // returns an explanation, or "".
 func (o *observed) misread(l state.Layer) string {
 	isAsLeft := o.current.Type == host.File && o.current.Hash == o.recorded.lastApplied.Hash
-	if l.Glyph.Kind != EntryKind.Name || !l.Changed || !isAsLeft {
+	if l.Glyph.Kind != EntryKind.Name || !l.Changed || !isAsLeft || !formats.IsLegacy(l.Inverse) {
 		return ""
 	}
 	format := edit.FormatOf(l.Glyph.Attrs)
 	if format != "ini" && format != "env" && format != "keyword" {
 		return ""
 	}
-	return formats.Misread(format, o.current.Data, edit.EntrySetting(l.Glyph.Attrs), l.Inverse)
+	return formats.Misread(format, o.current.Data, edit.EntrySetting(edit.AsPut(&l).Attrs), l.Inverse)
 }

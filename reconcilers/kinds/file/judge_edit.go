@@ -55,7 +55,6 @@ func (d *describer) judgeEdit(g *scrolls.Glyph, kind *port.Kind) {
 	if note := d.entryRemark(g); note != "" {
 		c.AddNote(note)
 	}
-	d.warnIfIneffective(g)
 	d.out.Declare(kind, old, g, c, acts)
 }
 

@@ -80,6 +80,7 @@ func (s *surface) stack(r *port.Request) stack {
 		if i < 0 {
 			i, layers = len(layers), append(layers, state.Layer{})
 		}
+		layers[i].Inverse = edit.InverseFor(&layers[i], g)
 		layers[i].Key, layers[i].Lineage, layers[i].Glyph = g.Key, r.Lineage, g
 	}
 	layersInOrder(layers, r.Order)

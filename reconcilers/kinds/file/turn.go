@@ -82,6 +82,7 @@ func workOut(ctx context.Context, w *port.World, r port.Request, glance bool) (*
 		t.noops()
 		t.recordUnchanged()
 		t.Harms = exposures(w, t.Turn, &t.seen.current, &t.seen.current, t.glyphs())
+		t.Harms = append(t.Harms, entryHarms(t.Turn, t.edits, &t.seen.current)...)
 		return t.Turn, nil
 	}
 	if glance {

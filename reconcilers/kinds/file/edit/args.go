@@ -90,7 +90,7 @@ func regionArgumentsOf(a scrolls.Attrs) regionArguments {
 
 // entryArguments holds the arguments of an entry glyph, except "key" and "format". entrySteps and FormatOf read those.
 type entryArguments struct {
-	path, dialect, word, separator string
+	path, dialect, word, separator, prefix string
 	// value and member may be declared as null.
 	value, member, before, after any
 	// document selects one document of a multi-document YAML file. It is negative if the argument is not a valid index.
@@ -98,18 +98,24 @@ type entryArguments struct {
 	absent   bool
 	// recordedValue is the exact text, including any quotes, that golem wrote for the value earlier, or "".
 	recordedValue string
+	// isLegacy is true if golem 1 has applied the entry as it is.
+	isLegacy bool
 
-	hasDialect, hasWord, hasSeparator, hasMember, hasBefore, hasAfter bool
+	hasDialect, hasWord, hasSeparator, hasPrefix, hasMember, hasBefore, hasAfter bool
 }
 
 func entryArgumentsOf(a scrolls.Attrs) entryArguments {
 	args := entryArguments{
 		path: pathOf(a), value: a["value"], document: port.Int(a, "document", 0), absent: a["absent"] == true,
-		recordedValue: port.Str(a, spelledThen),
+		recordedValue: port.Str(a, spelledThen), isLegacy: a[appliedByGolem1] == true,
 	}
 	args.dialect, args.hasDialect = a["dialect"].(string)
 	args.word, args.hasWord = a["word"].(string)
 	args.separator, args.hasSeparator = a["separator"].(string)
+	args.prefix, args.hasPrefix = a["prefix"].(string)
+	if args.hasPrefix && args.absent && !args.hasWord {
+		args.word, args.hasWord = args.prefix, true
+	}
 	args.member, args.hasMember = a["member"]
 	args.before, args.hasBefore = a["before"]
 	args.after, args.hasAfter = a["after"]

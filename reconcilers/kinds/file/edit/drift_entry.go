@@ -30,7 +30,7 @@ func (e *driftedEdit) restoreEntry(content []byte) restored {
 // A driftedKey is an entry that the file no longer satisfies.
 type driftedKey struct {
 	*driftedEdit
-	format string
+	editor formats.Editor
 	wish   formats.Wish
 	// removal removes the whole key.
 	removal formats.Wish
@@ -42,17 +42,20 @@ type driftedKey struct {
 
 func newDriftedKey(e *driftedEdit) *driftedKey {
 	format, wish := FormatOf(e.glyph.Attrs), EntrySetting(e.glyph.Attrs)
+	editor, _ := editorOf(e.glyph.Attrs) // restoreEntry has checked the format
 	return &driftedKey{
-		driftedEdit: e, format: format, wish: wish,
-		removal:    formats.Wish{Steps: wish.Steps, Absent: true, Dialect: wish.Dialect, Document: wish.Document},
-		wasWritten: len(e.inverse) > 0 && string(e.inverse) != "null",
+		driftedEdit: e, editor: editor, wish: wish,
+		removal: formats.Wish{
+			Steps: wish.Steps, Absent: true, Dialect: wish.Dialect, Document: wish.Document, File: wish.File, Dotted: wish.Dotted, Legacy: wish.Legacy,
+		},
+		wasWritten: formats.Changed(e.inverse),
 		mayRepeat:  format == "ini" || format == "env" || format == "keyword",
 	}
 }
 
 // isIn reports whether a text has the key. A key that cannot be read counts, too.
 func (k *driftedKey) isIn(text []byte) bool {
-	_, there, err := formats.Get(k.format, text, k.removal)
+	_, there, err := k.editor.Get(text, k.removal)
 	return there || err != nil
 }
 
@@ -107,18 +110,17 @@ func (k *driftedKey) restorePart(content []byte) []byte {
 // copyExpected gives the key in content the text and place that it has in the expected text. It removes the key from the
 // expected text, and undoes that removal in content.
 func (k *driftedKey) copyExpected(content []byte) (out []byte, ok bool) {
-	format := formats.Formats[k.format]
-	_, receipt, err := format.Put(k.expected(), k.removal)
-	if err != nil || receipt == nil {
+	_, receipt, err := k.editor.Apply(k.expected(), k.removal)
+	if err != nil || !formats.Changed(receipt) {
 		return nil, false
 	}
-	out = format.Peel(content, k.removal, receipt)
+	out = k.editor.Peel(content, k.removal, receipt)
 	return out, entryHolds(k.glyph, out)
 }
 
 // countLines returns the number of lines that set the key in a text, or 0 if the text cannot be edited.
 func (k *driftedKey) countLines(text []byte) int {
-	out, _, err := formats.Formats[k.format].Put(text, k.removal)
+	out, _, err := k.editor.Apply(text, k.removal)
 	if err != nil {
 		return 0
 	}

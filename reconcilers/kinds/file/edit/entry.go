@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 
 	"github.com/zclconf/go-cty/cty"
 
@@ -39,18 +38,19 @@ var EntryKind = port.Kind{
 			},
 			{
 				Name: "key", Type: cty.DynamicPseudoType, Required: true, TypeText: "string, or list of steps",
-				Doc: "The key: a string that is split at its dots, or a list of steps. A step is a name or, in a list, a number from " +
-					"0; one past the last adds a new member (in TOML, to a list of tables). In INI the first step is the section. If " +
-					"several sections have that name, a second step selects one: by a key in it, `[\"Peer\", { PublicKey = \"…\" }, " +
-					"\"AllowedIPs\"]`, or by its place, from 0.",
+				Doc: "The key: a string with dots, or a list of steps. A step is a name or, in a list, a number from 0; one past the " +
+					"last adds a new member (in TOML, to a list of tables). A step like `{ job_name = \"node\" }` chooses the one item " +
+					"of a list that has these fields. In INI the first step is the section. If several sections have that name, a " +
+					"second step selects one: by a key in it, `[\"Peer\", { PublicKey = \"…\" }, \"AllowedIPs\"]`, or by its place, from 0.",
 			},
 			{
 				Name: "value", Type: cty.DynamicPseudoType, Exposed: scrolls.InContent, Null: true, TypeText: "any",
-				Doc: "The value of the key. `null` is a value too; in INI it means an option without a value.",
+				Doc: "The value of the key. `null` is a value too; in an INI or keyword file it means a name that stands alone, like `rtcsync`.",
 			},
 			{
 				Name: "member", Type: cty.DynamicPseudoType, Null: true, TypeText: "any",
-				Doc: "A value that the list at the key must contain. It is added at the end if the list does not have it.",
+				Doc: "A value that the list at the key must contain. It is added at the end if the list does not have it. With " +
+					"`absent = true`, only this member is removed.",
 			},
 			{
 				Name: "word", Type: cty.String,
@@ -58,12 +58,16 @@ var EntryKind = port.Kind{
 					"true`, only this word is removed.",
 			},
 			{
-				Name: "separator", Type: cty.String, Exposed: scrolls.InContent, Default: "as in the text, else a blank",
+				Name: "prefix", Type: cty.String,
+				Doc: "The beginning of `word`, like `-Xmx`. The word replaces each word that begins so. With `absent = true`, they are removed.",
+			},
+			{
+				Name: "separator", Type: cty.String, Exposed: scrolls.InContent, Default: "the program's, else as in the text",
 				Doc: "What separates the words of that text, like `,`.",
 			},
 			{Name: "before", Type: cty.DynamicPseudoType, TypeText: "any", Doc: "The member before which a new `member` is added."},
 			{Name: "after", Type: cty.DynamicPseudoType, TypeText: "any", Doc: "The member after which a new `member` is added."},
-			{Name: "absent", Type: cty.Bool, Default: "`false`", Doc: "Removes the key. A `value` is then ignored."},
+			{Name: "absent", Type: cty.Bool, Default: "`false`", Doc: "Removes the key, or its `member` or `word`. A `value` is then ignored."},
 			ValidateAttr,
 			{Name: "document", Type: cty.Number, Default: "`0`", Doc: "Which document of a YAML stream, counted from 0."},
 		},
@@ -79,33 +83,15 @@ func EntrySetting(a scrolls.Attrs) formats.Wish {
 	args := entryArgumentsOf(a)
 	w := formats.Wish{
 		Value: args.value, Before: args.before, After: args.after, Document: args.document, Dialect: dialectOf(args, FormatOf(a)),
-		Word: args.word, Separator: args.separator, Spelled: args.recordedValue, Absent: args.absent,
+		Word: args.word, Separator: args.separator, Spelled: args.recordedValue, Absent: args.absent, Prefix: args.prefix,
+		File: args.path, HasFormat: port.Str(a, "format") != "", HasDialect: args.hasDialect, Legacy: args.isLegacy,
 	}
+	_, w.Dotted = a["key"].(string)
 	w.Steps, _ = entrySteps(a) // checked when loaded
 	if args.hasMember {
 		w.Value, w.Member = args.member, true
 	}
 	return w
-}
-
-// spelledThen is the internal argument in which entryAsPut passes on a value's recorded text. Scrolls cannot set it.
-const spelledThen = "spelled then"
-
-// entryAsPut returns an entry's glyph with the exact text that golem wrote for its value. Another version of golem may
-// format the value differently, which should not cause a rewrite of the file.
-func entryAsPut(g *scrolls.Glyph, inverse json.RawMessage) *scrolls.Glyph {
-	var receipt struct {
-		Ops []struct {
-			Raw []byte `json:"Raw"`
-		}
-	}
-	if json.Unmarshal(inverse, &receipt) != nil || len(receipt.Ops) == 0 || len(receipt.Ops[0].Raw) == 0 {
-		return g
-	}
-	was := *g
-	was.Attrs = maps.Clone(g.Attrs)
-	was.Attrs[spelledThen] = string(receipt.Ops[0].Raw)
-	return &was
 }
 
 // putEntry implements port.Edit.Put: it writes the entry into content.
@@ -119,10 +105,10 @@ func putEntry(g *scrolls.Glyph, content []byte, hint int) (port.PutResult, error
 		spot := len(content) - hint
 		wish.Spot = &spot
 	}
-	out, receipt, err := format.Put(content, wish)
+	out, receipt, err := format.Apply(content, wish)
 	if err != nil && wish.Spot != nil { // the previous position is no longer valid
 		wish.Spot = nil
-		out, receipt, err = format.Put(content, wish)
+		out, receipt, err = format.Apply(content, wish)
 	}
 	if err != nil {
 		if place, ok := errors.AsType[*formats.PlaceError](err); ok {
@@ -139,22 +125,22 @@ func putEntry(g *scrolls.Glyph, content []byte, hint int) (port.PutResult, error
 		}
 		return port.PutResult{}, err
 	}
-	if receipt == nil {
-		return port.PutResult{Content: content, Inverse: json.RawMessage("null")}, nil
-	}
-	return port.PutResult{Content: out, Inverse: receipt, Changed: true}, nil
+	return port.PutResult{Content: out, Inverse: receipt, Changed: formats.Changed(receipt)}, nil
 }
 
 // peelEntry implements port.Edit.Peel: it undoes the entry in content.
 func peelEntry(g *scrolls.Glyph, inverse json.RawMessage, content []byte) port.PeelResult {
 	format, ok := editorOf(g.Attrs)
-	if !ok || len(inverse) == 0 || string(inverse) == "null" {
+	if !ok || !formats.Changed(inverse) {
 		return port.PeelResult{Content: content, Tail: -1}
+	}
+	if formats.IsLegacy(inverse) {
+		g = entryAsPut(g, inverse)
 	}
 	out := format.Peel(content, EntrySetting(g.Attrs), inverse)
 	if bytes.Equal(out, content) {
 		kept := port.PeelResult{Content: content, Tail: -1}
-		if _, _, err := format.Put(content, EntrySetting(g.Attrs)); err != nil { // the entry may be there, but cannot be edited
+		if _, _, err := format.Apply(content, EntrySetting(g.Attrs)); err != nil { // the entry may be there, but cannot be edited
 			kept.Why = err.Error()
 			kept.Lost = replacedBy(inverse)
 		}
@@ -192,8 +178,8 @@ func replacedBy(inverse json.RawMessage) []byte {
 
 // removedOnlyEntry reports whether undoing an entry removed only golem's own text. The last two arguments are the file's
 // content before and after the undo.
-func removedOnlyEntry(format formats.Format, w formats.Wish, content, out []byte) bool {
-	again, _, err := format.Put(out, w)
+func removedOnlyEntry(format formats.Editor, w formats.Wish, content, out []byte) bool {
+	again, _, err := format.Apply(out, w)
 	if err != nil {
 		return false
 	}
@@ -262,6 +248,10 @@ func summarizeEntry(g *scrolls.Glyph, inverse json.RawMessage) Summary {
 	switch isWord := args.word != ""; {
 	case isWord && args.absent:
 		return Summary{Did: "removes the word", Back: "the word that golem removed comes back"}
+	case args.hasPrefix && receipt.Did == "set":
+		return Summary{Did: "sets the word", Back: "a word that golem replaced comes back"}
+	case args.hasMember && args.absent:
+		return Summary{Did: "removes the member", Back: "the member that golem removed comes back"}
 	case isWord && receipt.Did == "set":
 		return Summary{Did: "adds the word", Back: "removes only this word"}
 	case args.absent:

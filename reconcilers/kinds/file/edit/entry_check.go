@@ -38,7 +38,7 @@ func checkEntry(a scrolls.Attrs) []scrolls.Problem {
 		problems.Add("key", "Key selects the whole file", "It means the whole file. Declare a file instead, or a member of the list that the file is.")
 	}
 	problems = append(problems, checkWish(a, args)...)
-	if args.absent && len(steps) > 0 && steps[len(steps)-1].Place {
+	if removesKey := args.absent && !args.hasMember && !args.hasWord; removesKey && len(steps) > 0 && steps[len(steps)-1].Place {
 		problems.Add("key", "List element cannot be removed by its index", "The members behind it would move up, and the next run would take away one more.")
 	}
 	switch {
@@ -49,17 +49,14 @@ func checkEntry(a scrolls.Attrs) []scrolls.Problem {
 	}
 	if len(problems) == 0 {
 		editor, _ := editorOf(a)
-		if checker, ok := editor.(formats.Checker); ok {
-			if attr, detail := checker.Check(EntrySetting(a)); detail != "" {
-				problems.Add(attr, "Value cannot be written in this file format", detail)
-			}
+		if attr, detail := editor.Check(EntrySetting(a)); detail != "" {
+			problems.Add(attr, "Value cannot be written in this file format", detail)
 		}
 	}
 	return problems
 }
 
-// dropValueIfAbsent ignores the value of a key that is to be removed. A member stays an error, because the scroll may mean
-// only that member, and not the whole key.
+// dropValueIfAbsent ignores the value of a key that is to be removed.
 func dropValueIfAbsent(a scrolls.Attrs) {
 	if a["absent"] == true {
 		delete(a, "value")
@@ -75,13 +72,15 @@ func checkWish(a scrolls.Attrs, args entryArguments) []scrolls.Problem {
 			given = append(given, name)
 		}
 	}
-	if args.absent && !args.hasWord {
+	if args.absent && len(given) == 0 {
 		given = append(given, "absent")
 	}
 	isSeveralWords := strings.ContainsAny(args.word, " \t\r\n\x00") || (args.separator != "" && strings.Contains(args.word, args.separator))
 	switch {
 	case args.hasWord && (args.word == "" || isSeveralWords):
 		problems.Add("word", "Value is not a single word", "A word is not empty, and holds no blank and nothing that separates words.")
+	case args.hasPrefix && (args.prefix == "" || !strings.HasPrefix(args.word, args.prefix)):
+		problems.Add("prefix", "Word does not begin with its prefix", `The word replaces the words with this beginning, like word = "-Xmx4g" for prefix = "-Xmx".`)
 	case args.hasSeparator && (!args.hasWord || args.separator == ""):
 		problems.Add("separator", "Argument does not apply here", "It says what stands between the words of a text; write a word too.")
 	}
@@ -94,6 +93,8 @@ func checkWish(a scrolls.Attrs, args entryArguments) []scrolls.Problem {
 	switch {
 	case args.hasBefore && args.hasAfter:
 		problems.Add("after", "Both before and after are set", "Both before and after say where the member is put. Keep one.")
+	case args.absent && args.hasMember && (args.hasBefore || args.hasAfter):
+		problems.Add("absent", "Entry has conflicting arguments", "before and after say where a new member is put; this one is removed.")
 	case args.hasBefore && !args.hasMember:
 		problems.Add("before", "before and after need a member", "before says where a new member of a list is put; this entry has none.")
 	case args.hasAfter && !args.hasMember:

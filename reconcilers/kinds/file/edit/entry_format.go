@@ -2,13 +2,10 @@ package edit
 
 import (
 	"maps"
-	"path"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
-
-	"github.com/bmatcuk/doublestar/v4"
 
 	"golem/reconcilers/kinds/file/formats"
 	"golem/reconcilers/port"
@@ -55,14 +52,24 @@ func FormatOf(a scrolls.Attrs) string {
 	if format := port.Str(a, "format"); format != "" {
 		return format
 	}
+	if strings.HasSuffix(pathOf(a), ".cfg") && formats.IsNamed(pathOf(a), formats.ShellFragments) && !hasSection(a["key"]) {
+		return "env" // a key with a section is INI, as in golem 1
+	}
 	return onceFor(&formatsOfFiles, pathOf(a), func(file string) string {
 		for _, known := range formatsByName {
-			if slices.ContainsFunc(known.patterns, func(pattern string) bool { return named(file, pattern) }) {
+			if formats.IsNamed(file, known.patterns...) {
 				return known.format
 			}
 		}
 		return ""
 	})
+}
+
+// hasSection reports whether an entry's key has more than one step.
+func hasSection(key any) bool {
+	steps, _ := key.([]any)
+	text, _ := key.(string)
+	return len(steps) > 1 || strings.Contains(text, ".")
 }
 
 // These maps cache the formats and dialects that file names imply, because a plan looks them up several times for each
@@ -85,10 +92,14 @@ func dialectOf(args entryArguments, format string) string {
 	if args.dialect != "" {
 		return args.dialect
 	}
-	return onceFor(&dialectsOfFiles, format+" "+args.path, func(text string) string {
-		_, file, _ := strings.Cut(text, " ")
+	return onceFor(&dialectsOfFiles, format+" "+strconv.FormatBool(args.isLegacy)+" "+args.path, func(string) string {
 		for _, d := range formats.Dialects() {
-			if d.Format == format && slices.ContainsFunc(d.Files, func(pattern string) bool { return named(file, pattern) }) {
+			if d.Format == format && !args.isLegacy && formats.IsNamed(args.path, d.NewFiles...) {
+				return d.Name
+			}
+		}
+		for _, d := range formats.Dialects() {
+			if d.Format == format && formats.IsNamed(args.path, d.Files...) {
 				return d.Name
 			}
 		}
@@ -108,20 +119,7 @@ func dialectNames(format string) string {
 }
 
 // editorOf returns the editor for an entry's file, or false if the format is unknown.
-func editorOf(a scrolls.Attrs) (formats.Format, bool) {
-	if entryArgumentsOf(a).hasWord {
-		return formats.Words(FormatOf(a))
-	}
-	format, ok := formats.Formats[FormatOf(a)]
-	return format, ok
-}
-
-func named(file, pattern string) bool {
-	if !strings.Contains(pattern, "/") {
-		file = path.Base(file)
-	}
-	return doublestar.MatchUnvalidated(pattern, file)
-}
+func editorOf(a scrolls.Attrs) (formats.Editor, bool) { return formats.EditorOf(FormatOf(a)) }
 
 // FormatNames lists the formats for a message.
 func FormatNames() string {

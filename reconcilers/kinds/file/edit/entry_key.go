@@ -39,10 +39,15 @@ func entrySteps(a scrolls.Attrs) (steps []formats.Step, why string) {
 				}
 				steps = append(steps, formats.Step{Index: n, Place: true})
 			case map[string]any:
-				isMiddleStep := i == 1 && len(key) == 3
-				if len(step) == 0 || !isMiddleStep || FormatOf(a) != "ini" {
-					return nil, fmt.Sprintf("Step %d chooses a section by the keys in it. Only INI has sections, and the step stands "+
-						"between a section's name and a key: [\"Peer\", { PublicKey = \"…\" }, \"AllowedIPs\"].", i+1)
+				format, isMiddleStep := FormatOf(a), i == 1 && len(key) == 3
+				switch {
+				case len(step) == 0:
+					return nil, fmt.Sprintf("Step %d is empty. It chooses an item by its fields, like { name = \"web\" }.", i+1)
+				case format == "env" || format == "keyword":
+					return nil, fmt.Sprintf("Step %d chooses an item by its fields, and this format has no items.", i+1)
+				case format == "ini" && !isMiddleStep:
+					return nil, fmt.Sprintf("Step %d chooses a section by the keys in it. Such a step stands between a section's "+
+						"name and a key: [\"Peer\", { PublicKey = \"…\" }, \"AllowedIPs\"].", i+1)
 				}
 				steps = append(steps, formats.Step{Where: step})
 			default:
@@ -74,8 +79,11 @@ func StepTexts(a scrolls.Attrs) []string {
 	return texts
 }
 
-// partOf returns an entry's "word" or "member" argument as text, or false if it has neither.
+// partOf returns an entry's "prefix", "word" or "member" argument as text, or false if it has none of them.
 func partOf(args entryArguments) (string, bool) {
+	if args.hasPrefix {
+		return args.prefix + "*", true
+	}
 	if args.hasWord {
 		return args.word, true
 	}

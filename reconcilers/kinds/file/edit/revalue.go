@@ -28,21 +28,30 @@ func Revalue(was *state.Layer, g *scrolls.Glyph, above []state.Layer, content []
 			return nil, nil, false
 		}
 	}
-	return formats.RevalueYAML(content, old, now, was.Inverse)
+	if r := formats.ReadingOf(was.Inverse); r == nil || r.Steps != nil || r.Doubt != nil {
+		return nil, nil, false
+	}
+	out, inverse, ok = formats.RevalueYAML(content, old, now, was.Inverse)
+	if formats.IsLegacy(inverse) { // RevalueYAML has made the receipt anew
+		inverse = formats.WithReading(inverse, formats.Reading{})
+	}
+	return out, inverse, ok
 }
 
 func isYAMLEntry(g *scrolls.Glyph) bool {
 	return g.Kind == EntryKind.Name && FormatOf(g.Attrs) == "yaml"
 }
 
-func sameName(a, b formats.Step) bool { return !a.Place && !b.Place && a.Name == b.Name }
+func sameName(a, b formats.Step) bool { return isName(a) && isName(b) && a.Name == b.Name }
+
+func isName(s formats.Step) bool { return !s.Place && s.Where == nil }
 
 // diverge reports whether two keys lead into separate branches of a mapping, like a.b and a.c. It returns false if one key
 // is a prefix of the other, or if they first differ in a list index.
 func diverge(a, b []formats.Step) bool {
 	for i := range min(len(a), len(b)) {
 		if !sameName(a[i], b[i]) {
-			return !a[i].Place && !b[i].Place
+			return isName(a[i]) && isName(b[i])
 		}
 	}
 	return false

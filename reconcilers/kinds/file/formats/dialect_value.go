@@ -10,6 +10,9 @@ import (
 // commentAt returns the offset of a value's trailing comment, or len(value) if there is none. The second result is false
 // if a quote is left open. The boolean argument is true if white space precedes the value on its line.
 func (g *Grammar) commentAt(value string, blank bool) (end int, closed bool) {
+	if g == goINI.grammar() {
+		return goINIEnd(value)
+	}
 	var in byte
 	for i := 0; i < len(value); i++ {
 		c := value[i]
@@ -59,6 +62,9 @@ func (g *Grammar) escapesIn(quote byte) escapes {
 func (g *Grammar) read(raw string) (string, bool) {
 	if g == postgresINI.grammar() {
 		return readPostgres(raw)
+	}
+	if g == goINI.grammar() {
+		return readGoINI(raw)
 	}
 	if g == postfixINI.grammar() {
 		return readPostfix(raw), true
@@ -171,6 +177,9 @@ func phpConstant(raw string) (string, bool) {
 func (g *Grammar) spell(text, old string) (string, error) {
 	if g == postgresINI.grammar() {
 		return spellPostgres(text, old)
+	}
+	if g == goINI.grammar() {
+		return spellGoINI(text, old)
 	}
 	if _, err := onOneLine(text); err != nil && !has(g.outside.pairs+g.inside.pairs, '\n') {
 		return "", err

@@ -1,6 +1,12 @@
 package formats
 
-import "slices"
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/bmatcuk/doublestar/v4"
+)
 
 // A dialect identifies one program's variant of a format, as an index into dialects. The numbers are stored in
 // journals, and must not change.
@@ -28,6 +34,8 @@ const (
 	redisConf
 	postgresINI
 	postfixINI
+	goINI
+	pamEnv
 )
 
 // A Grammar describes how one program parses its configuration files, according to its documentation and observed behaviour.
@@ -36,6 +44,8 @@ type Grammar struct {
 	Format string
 	// Files are the path patterns of the program's files. The first dialect that matches a path wins.
 	Files []string
+	// NewFiles are tried before all Files. They do not count for an entry that golem 1 has applied.
+	NewFiles []string
 	// Doc names the program's documentation of the syntax.
 	Doc string
 
@@ -63,10 +73,21 @@ type Grammar struct {
 	// spells lists the ways to write a value, one character each: 't' for plain text, 'e' for backslash escapes, or a
 	// quote character. golem uses the first way that decodes to the same value.
 	spells string
-	// yes lists the accepted pairs of words for true and false. golem writes the first pair. The default is "true false".
+	// yes lists the accepted pairs of words for true and false. golem writes the first pair, unless the file has another.
+	// It is empty if the programs of this dialect differ.
 	yes    string
 	sign   string // the default separator between key and value
 	indent string // the default indentation of a new line
+
+	// lists has the separators of words. The first rule that matches a key counts.
+	lists []listRule
+	// The next three are patterns of keys, in lower case. The lines of a key in adds form one list. Each line of a key in
+	// repeats is a setting of its own. A key in restricts allows everything if it has no words.
+	adds, repeats, restricts string
+	// overrides is true if only one line counts of any other key.
+	overrides bool
+	// headings are the path patterns of the files whose sections mean nothing to the program.
+	headings []string
 }
 
 // escapes describes backslash sequences. The field "pairs" has two bytes per sequence: the character after the backslash,
@@ -100,11 +121,14 @@ var dialects = [...]Grammar{
 			"/etc/systemd/**", "**/systemd/**/*.d/*.conf", "/usr/lib/systemd/**", "/run/systemd/**",
 		},
 		comments: "#;", joins: true, spells: "t", yes: "true false yes no on off 1 0 t f y n", sign: "=",
+		lists: []listRule{{"execsearchpath", ":"}, {"allowedips", ", "}, {"*", " "}}, adds: systemdAdding,
+		restricts: "capabilityboundingset systemcallfilter restrictaddressfamilies",
 	},
 	desktopINI: {
 		Name: "desktop", Format: "ini", Doc: "the Desktop Entry Specification, GLib's GKeyFile",
 		Files:    []string{"*.desktop", "*.directory", "*.theme", "/etc/NetworkManager/**", "*.nmconnection", "*.keyfile"},
-		comments: "#", outside: escapes{"s n\nt\tr\r\\\\", keepOthers}, spells: "te", sign: "=",
+		comments: "#", outside: escapes{"s n\nt\tr\r\\\\", keepOthers}, spells: "te", yes: "true false yes no on off 1 0", sign: "=",
+		lists: []listRule{{"exec", " "}, {"plugins directories inherits", ","}, {"unmanaged-devices", ";,"}, {"*", ";"}}, overrides: true,
 	},
 	gitINI: {
 		Name: "git", Format: "ini", Doc: "git-config(1)",
@@ -120,7 +144,11 @@ var dialects = [...]Grammar{
 		},
 		comments: "#;", behind: ";", quotes: `"'`, literal: `'`, whole: true, inside: escapes{"\\\\\"\"''$$", keepOthers}, asIs: true,
 		expands: "=&|^~!()\"'", shy: " \t#{}",
-		spells: `t"'`, sign: " = ",
+		spells: `t"'`, yes: "true false on off yes no 1 0", sign: " = ",
+		lists: []listRule{
+			{"*_path *_path] *basedir *basedir]", ":"}, {"*disable_* *allowed_clients", ","}, {"*limit_extensions", " "},
+		},
+		headings: []string{"php.ini", "php-*.ini", "php.ini-*", ".user.ini", "/etc/php/**/*.ini", "/etc/php.d/*.ini", "/usr/local/etc/php/**/*.ini"},
 	},
 	tomlText: {},
 	mysqlINI: {
@@ -129,27 +157,33 @@ var dialects = [...]Grammar{
 		comments: "#;", behind: "#", quotes: `"'`, whole: true,
 		outside: escapes{"n\nt\tr\rb\bs \\\\\"\"''", keepOthers}, inside: escapes{"n\nt\tr\rb\bs \\\\\"\"''", keepOthers},
 		asIs: true, bare: true, spells: `t"e'`, yes: "true false on off 1 0", sign: " = ",
+		lists: []listRule{{"plugin?load*", ";"}, {"tmpdir ssl?cipher", ":"}, {"*", ","}},
 	},
 	sambaINI: {
 		Name: "samba", Format: "ini", Doc: "smb.conf(5)",
 		Files:    []string{"smb.conf", "/etc/samba/**"},
-		comments: "#;", joins: true, squeezes: true, anyCase: true, spells: "t", yes: "yes no true false 1 0", sign: " = ",
+		comments: "#;", joins: true, squeezes: true, anyCase: true, spells: "t", yes: "yes no true false on off 1 0", sign: " = ",
+		lists: []listRule{{"veto*files hide*files", "/"}, {"*", " ,"}}, repeats: "include", overrides: true,
 	},
 	opensslINI: {
 		Name: "openssl", Format: "ini", Doc: "config(5ssl)",
 		Files:    []string{"openssl*.cnf", "*-openssl.cnf", "/etc/ssl/**", "/etc/pki/**", "/usr/lib/ssl/**", "/etc/openvpn/**/*.cnf", "x509-types/*"},
 		comments: "#", behind: "#", quotes: "\"'`", outside: escapes{"n\nt\tr\rb\b", dropOthers}, inside: escapes{"", dropOthers},
-		joins: true, expands: "$", asIs: true, spells: `t"e`, sign: " = ",
+		joins: true, expands: "$", asIs: true, spells: `t"e`, yes: "yes no", sign: " = ",
+		lists: []listRule{{"cipherstring ciphersuites groups curves *signaturealgorithms", ":"}, {"*", ","}},
 	},
 	sysctlINI: {
 		Name: "sysctl", Format: "ini", Doc: "sysctl.d(5)",
 		Files:    []string{"/etc/sysctl.conf", "/etc/sysctl.d/*.conf", "/usr/lib/sysctl.d/*.conf", "/run/sysctl.d/*.conf"},
 		comments: "#;", noSections: true, spells: "t", yes: "1 0", sign: " = ",
+		NewFiles: []string{"/etc/ufw/sysctl.conf", "/lib/sysctl.d/*.conf"},
+		lists:    []listRule{{"*reserved_ports", ","}, {"*", " "}}, overrides: true,
 	},
 	wireguardINI: {
 		Name: "wireguard", Format: "ini", Doc: "wg(8) and wg-quick(8)",
 		Files:    []string{"/etc/wireguard/*.conf"},
-		comments: "#", behind: "#", anyCase: true, spells: "t", sign: " = ",
+		comments: "#", behind: "#", anyCase: true, spells: "t", yes: "true false", sign: " = ",
+		lists: []listRule{{"allowedips address dns", ","}}, adds: "allowedips address dns", repeats: "preup postup predown postdown", overrides: true,
 	},
 	pythonINI: {
 		Name: "python", Format: "ini", Doc: "Python's configparser",
@@ -160,39 +194,60 @@ var dialects = [...]Grammar{
 		Name: "fail2ban", Format: "ini", Doc: "jail.conf(5)",
 		Files:    []string{"/etc/fail2ban/**"},
 		comments: "#;", behind: ";", spaced: true, deeper: true, spells: "t", yes: configparserTruths, sign: " = ",
+		lists: []listRule{{"ignoreip", " ,"}, {"port", ","}},
 	},
 	supervisorINI: {
 		Name: "supervisor", Format: "ini", Doc: "supervisord's configuration file",
 		Files:    []string{"/etc/supervisor/**", "supervisord.conf"},
 		comments: "#;", behind: "#;", spaced: true, deeper: true, spells: "t", yes: configparserTruths, sign: "=",
+		lists: []listRule{{"environment programs exitcodes events", ","}, {"command files", " "}},
 	},
 	postgresINI: {
 		Name: "postgresql", Format: "ini", Doc: "Setting Parameters, in PostgreSQL's manual",
 		Files:    []string{"postgresql.conf", "postgresql.auto.conf", "/etc/postgresql/**/conf.d/*.conf"},
 		comments: "#", behind: "#", quotes: "'", inside: escapes{"n\nt\tr\rb\bf\f\\\\", dropOthers}, noSections: true,
 		yes: "on off true false yes no 1 0", sign: " = ",
+		NewFiles: []string{"/etc/postgresql-common/createcluster.conf"},
+		lists:    []listRule{{"dynamic_library_path ssl_ciphers", ":"}, {"*_command *_conninfo *_options", " "}, {"*", ","}}, repeats: "include*", overrides: true,
 	},
 	postfixINI: {
 		Name: "postfix", Format: "ini", Doc: "postconf(5)",
 		Files:    []string{"/etc/postfix/main.cf", "/etc/postfix-*/main.cf"},
 		comments: "#", noSections: true, spells: "t", yes: "yes no", sign: " = ",
+		lists: []listRule{{"*", ", "}}, overrides: true,
 	},
+	goINI: {
+		Name: "go-ini", Format: "ini", Doc: "the library go-ini, and Configure Grafana in Grafana's manual",
+		NewFiles: []string{"grafana.ini", "/etc/grafana/*.ini", "/etc/gitea/app.ini", "/etc/forgejo/app.ini"},
+		comments: "#;", behind: "#;", yes: "true false yes no on off 1 0", sign: " = ",
+		lists: []listRule{{"*", ", "}}, overrides: true,
+	},
+	pamEnv: {Name: "pam_env", Format: "env", Doc: "pam_env(8)", NewFiles: []string{"/etc/environment"}, lists: variableLists},
 	shellEnv: {
 		Name: "shell", Format: "env", Doc: "sh(1), and systemd.exec(5) for EnvironmentFile=",
 		Files: []string{
 			"/etc/default/**", "/etc/sysconfig/**", "/etc/environment", "/etc/locale.conf", "/etc/vconsole.conf",
 			"os-release", "lsb-release", ".bashrc", ".profile", ".bash_profile", "*.sh", "/etc/profile.d/**",
 		},
+		lists: variableLists,
 	},
 	composeEnv: {
 		Name: "compose", Format: "env", Doc: "the .env files of docker compose, which dotenv libraries read, too",
-		Files: []string{".env", ".env.*", "*.env"},
+		Files: []string{".env", ".env.*", "*.env"}, lists: variableLists,
 	},
-	sshClient: {Name: "ssh", Format: "keyword", Doc: "ssh_config(5)", Files: []string{"ssh_config", "/etc/ssh/ssh_config.d/*.conf", "**/.ssh/config"}},
-	sshServer: {Name: "sshd", Format: "keyword", Doc: "sshd_config(5)", Files: []string{"sshd_config", "/etc/ssh/sshd_config.d/*.conf"}},
+	sshClient: {
+		Name: "ssh", Format: "keyword", Doc: "ssh_config(5)", Files: []string{"ssh_config", "/etc/ssh/ssh_config.d/*.conf", "**/.ssh/config"},
+		yes: "yes no", lists: sshLists, adds: "identityfile certificatefile sendenv *forward include", overrides: true,
+	},
+	sshServer: {
+		Name: "sshd", Format: "keyword", Doc: "sshd_config(5)", Files: []string{"sshd_config", "/etc/ssh/sshd_config.d/*.conf"},
+		yes: "yes no", lists: sshLists, repeats: "subsystem", restricts: "allowusers allowgroups authenticationmethods permitopen permitlisten", overrides: true,
+		adds: "acceptenv port listenaddress hostkey hostcertificate allowusers denyusers allowgroups denygroups include",
+	},
 	redisConf: {
 		Name: "redis", Format: "keyword", Doc: "the comments in redis.conf",
 		Files: []string{"redis.conf", "redis-*.conf", "valkey.conf", "/etc/redis/**/*.conf"},
+		yes:   "yes no", lists: []listRule{{"*", " "}}, adds: "save", restricts: "bind",
 	},
 }
 
@@ -215,3 +270,26 @@ func dialectNamed(name string) (d dialect, ok bool) {
 }
 
 func (d dialect) grammar() *Grammar { return &dialects[d] }
+
+// grammarNamed returns the grammar of the named dialect, or an empty one.
+func grammarNamed(name string) *Grammar {
+	if d, ok := dialectNamed(name); ok {
+		return d.grammar()
+	}
+	return &unknownGrammar
+}
+
+var unknownGrammar Grammar
+
+// ShellFragments is the pattern of the files that end in .cfg, although a shell reads them.
+const ShellFragments = "/etc/default/**/*.cfg"
+
+// IsNamed reports whether a path matches one of the patterns. A pattern without a slash is matched against the base name.
+func IsNamed(file string, patterns ...string) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool {
+		if !strings.Contains(pattern, "/") {
+			return doublestar.MatchUnvalidated(pattern, path.Base(file))
+		}
+		return doublestar.MatchUnvalidated(pattern, file)
+	})
+}

@@ -128,9 +128,9 @@ func TestAnEqualValueWithDifferentQuotingIsNotRewritten(t *testing.T) {
 // TestSingleWordsOfAValueAreAddedAndRemoved leaves all others as they are, also what somebody adds in between.
 func TestSingleWordsOfAValueAreAddedAndRemoved(t *testing.T) {
 	const grub = "GRUB_CMDLINE_LINUX=\"quiet  splash\"\nGRUB_TIMEOUT=5\n"
-	env, _ := Words("env")
-	ini, _ := Words("ini")
-	yaml, _ := Words("yaml")
+	env := editorAsFormat("env")
+	ini := editorAsFormat("ini")
+	yaml := editorAsFormat("yaml")
 	for _, c := range []struct {
 		name         string
 		f            Format

@@ -2,6 +2,7 @@
 // comments, order, number formats, line endings and indentation. It works on texts only, and never accesses the host.
 //
 // A Wish is the desired state of one key. Format.Put applies it and returns undo data, called a receipt, for Format.Peel.
+// An Editor stands above the formats: it decides what a scroll's key, word or truth value means in a text.
 //
 // Each format's files begin with its name: json, yaml, toml, ini, env and keyword. The last four share the line-based
 // editor in lines*.go. dialects.go describes how individual programs parse their files.
@@ -18,7 +19,7 @@ type Step struct {
 	Name  string `json:"Name"`
 	Index int    `json:"Index"`
 	Place bool   `json:"Place"` // true if this component is the zero-based list index in Index, and not a name
-	// Where selects among INI sections of the same name, by keys and values that the section must contain.
+	// Where selects among INI sections of the same name, or among the items of a list, by keys and values that it must contain.
 	Where map[string]any `json:"Where"`
 }
 
@@ -32,11 +33,13 @@ type Wish struct {
 	// existing member next to which it is inserted.
 	Member        bool
 	Before, After any
-	// Absent is true if the key must not exist. Value is then ignored.
+	// Absent is true if the key must not exist, or else the member or the word.
 	Absent bool
-	// Word is a single word to add to the value or remove from it; see Words. Separator separates the value's words, and
+	// Word is a single word to add to the value or remove from it. Separator separates the value's words, and
 	// is detected if empty.
 	Word, Separator string
+	// Prefix, if set, is the beginning of the words that Word replaces, or that Absent removes.
+	Prefix string
 	// Dialect is the name of a grammar from Dialects. It is detected from the text if empty.
 	Dialect string
 	// Document is the zero-based index of the document in a YAML stream.
@@ -45,6 +48,19 @@ type Wish struct {
 	Spelled string
 	// Spot, if set, is the offset that the key had before it was removed. Put inserts the key there again if possible.
 	Spot *int
+	// File is the path of the text. HasFormat and HasDialect are true if the scroll names those.
+	File                  string
+	HasFormat, HasDialect bool
+	// Dotted is true if the steps come from a string, whose dots may also belong to a name.
+	Dotted bool
+	// Legacy is true for an entry that golem 1 has applied. It keeps the meaning that it had then, until the scroll changes it.
+	Legacy bool
+
+	// An Editor sets these.
+	anySection    bool           // the key counts in every section, as in php.ini
+	replacesAll   bool           // Value also replaces the lines to which the key's last line adds
+	fields        map[string]any // the fields of the member to remove, in place of Value
+	lastSeparator string         // for an undo, the separator of a value that may show none now
 }
 
 // newValue returns the value for a key that does not exist yet. A member is wrapped in a new list.

@@ -54,6 +54,9 @@ func nameEnd(text []byte, from int) int {
 	return i
 }
 
+// shellEscaper escapes a text for a shell's double quotes.
+var shellEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "`", "\\`", `$`, `\$`)
+
 // spellEnv quotes a variable's value as needed, and keeps the old value's quotes if possible. For docker compose, it
 // prefers a quoting that a shell and systemd also read correctly.
 func spellEnv(s *sheet, value any, old string) (string, error) {
@@ -74,7 +77,7 @@ func spellEnv(s *sheet, value any, old string) (string, error) {
 		was = old[0]
 	}
 	single := "'" + text + "'"
-	double := `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "`", "\\`", `$`, `\$`).Replace(text) + `"`
+	double := `"` + shellEscaper.Replace(text) + `"`
 	ways := []string{double, single}
 	plain := isPlain(text)
 	singleSavesEscapes := !plain && was != '"' && strings.ContainsAny(text, "$`\"\\")
@@ -83,6 +86,9 @@ func spellEnv(s *sheet, value any, old string) (string, error) {
 		ways = []string{single, double}
 	case plain && was != '"':
 		return text, nil
+	}
+	if s != nil && s.dialect == pamEnv {
+		return spellPAM(text, ways), nil
 	}
 	if s == nil || s.dialect != composeEnv {
 		return ways[0], nil
@@ -107,11 +113,7 @@ func readsEnv(s *sheet, raw string, value any) bool {
 	if err != nil {
 		return false
 	}
-	read := readEnv
-	if s.dialect == composeEnv {
-		read = readCompose
-	}
-	got, ok := read(raw)
+	got, ok := s.dialect.readVariable(raw)
 	return ok && got == want
 }
 

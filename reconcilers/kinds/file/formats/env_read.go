@@ -12,6 +12,9 @@ import (
 // inside a condition, loop or function are not editable. A file with only assignments, comments and blank lines need
 // not be valid shell, and can also be parsed line by line.
 func parseEnv(text []byte, t target) (*sheet, error) {
+	if t.dialect != nil && *t.dialect == pamEnv {
+		return parsePAM(text), nil
+	}
 	d := shellEnv
 	if t.dialect != nil && *t.dialect == composeEnv {
 		d = composeEnv

@@ -102,9 +102,8 @@ func (d *lineFormat) get(text []byte, w Wish) (any, bool, error) {
 		text, _ := s.dialect.grammar().read(raw)
 		values = append(values, text)
 	}
-	if s.dialect == composeEnv {
-		text, _ := readCompose(raw)
-		values[0] = text
+	if s.dialect == composeEnv || s.dialect == pamEnv {
+		values[0], _ = s.dialect.readVariable(raw)
 	}
 	for _, value := range values {
 		if !win.bare && d.reads(s, raw, value) {

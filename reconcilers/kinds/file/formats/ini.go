@@ -31,7 +31,7 @@ var ini = &lineFormat{
 
 // aimINI validates w's key, like "server.port", and splits it into the section and the name to edit.
 func aimINI(w Wish) (target, error) {
-	var t target
+	t := target{anySection: w.anySection}
 	if d, ok := dialectNamed(w.Dialect); ok {
 		t.dialect = &d
 	}

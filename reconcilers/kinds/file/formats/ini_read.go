@@ -99,7 +99,7 @@ func (s *sheet) pairINI(r *row, content int) {
 		sign = postgresSign(string(text[r.keyStart:content]))
 	}
 	colon := -1
-	first := s.dialect.grammar().deeper // configparser splits at the first of ":" and "="
+	first := s.dialect.grammar().deeper || s.dialect == goINI // configparser and go-ini split at the first of ":" and "="
 	if s.dialect == plainINI || first {
 		colon = bytes.IndexByte(text[r.keyStart:content], ':')
 	}
@@ -178,6 +178,9 @@ func (s *sheet) stretch(r *row, content int) {
 		return
 	case s.dialect == postfixINI:
 		s.stretchPostfix(r)
+		return
+	case s.dialect == goINI:
+		s.stretchGoINI(r, content)
 		return
 	case g.joins:
 		for g.runsOn(text[r.keyStart:content]) && r.end < len(text) {

@@ -15,12 +15,13 @@ var keyword = &lineFormat{
 	sameKey:   func(_ *sheet, a, b string) bool { return strings.EqualFold(a, b) },
 	first:     true,
 	spell:     func(s *sheet, value any, _ string) (string, error) { return spellKeyword(s.aim.key, value) },
-	fits:      func(w Wish) error { _, err := spellKeyword("", w.Value); return err },
+	fits:      fitsKeyword,
 	reads:     readsKeyword,
 	pair:      pairKeyword,
 	ahead:     aheadKeyword,
 	head:      func(_ *sheet, name string) string { return name },
 	closing:   closingSSH,
+	bare:      func(*sheet) bool { return true },
 	gap:       func(s *sheet) bool { return true },
 }
 
@@ -80,7 +81,7 @@ func sameMatch(a, b string) bool {
 // parseKeyword splits a text like sshd_config into its lines, and its Match or Host blocks.
 func parseKeyword(text []byte, t target) (*sheet, error) {
 	s := newSheet(text)
-	s.aim = t
+	s.aim, s.hasKeywords = t, true
 	for from := textStart(text); from < len(text); {
 		content, end := lineEnd(text, from)
 		r := row{start: from, end: end}
@@ -171,6 +172,15 @@ func splitWords(raw []byte) (words []string, end int, whole bool) {
 			return words, i, false
 		}
 	}
+}
+
+// fitsKeyword returns an error if w's value cannot be written. A keyword may stand alone, except for the known programs.
+func fitsKeyword(w Wish) error {
+	if w.Value == nil && !w.Member && w.Dialect == "" {
+		return nil
+	}
+	_, err := spellKeyword("", w.Value)
+	return err
 }
 
 // spellKeyword encodes a keyword's value. A string is written verbatim if that is valid, and may hold several words.

@@ -124,10 +124,10 @@ func (d *lineFormat) Check(w Wish) (attr, why string) {
 	switch {
 	case err != nil:
 		return "key", sentence(err)
+	case d.refusesMember(w):
+		return "member", sentence(refuse("%s", d.lone))
 	case w.Absent:
 		return "", ""
-	case w.Member && d.lone != "":
-		return "member", sentence(refuse("%s", d.lone))
 	}
 	if _, list := w.Value.([]any); list && d.lone != "" {
 		return "value", sentence(refuse("a list cannot be written as one value in this format; join what is in it to one text"))

@@ -7,7 +7,6 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"slices"
-	"strings"
 )
 
 // A row is one logical line: a key with its value, a section header, a comment, or other text.
@@ -53,6 +52,8 @@ type sheet struct {
 	blocks  []block
 	dialect dialect
 	aim     target // the key that is being edited
+	// hasKeywords is true if only white space need separate a key from its value.
+	hasKeywords bool
 	// indent is the indentation of the last line that certainly began a key, or -1. A deeper line may continue that
 	// key's value. unsure is true if the next line may continue the value however it is indented.
 	indent int
@@ -93,8 +94,15 @@ type target struct {
 	naked      bool  // write the key without a value
 	peels      bool  // the text is parsed for an undo, so tolerate syntax errors
 	last       bool  // if the key is repeated, its last line takes effect, even in a format where the first normally does
+	anySection bool  // the key counts in every section, as in php.ini
 	// dialect is the declared or recorded dialect, or nil to detect it.
 	dialect *dialect
+}
+
+// in returns t with another section, unless that is "".
+func (t target) in(block string) target {
+	t.block = cmp.Or(block, t.block)
+	return t
 }
 
 // A lineFormat implements Format for a line-based syntax, which its fields define. An edit replaces a value, adds a
@@ -171,7 +179,7 @@ func (d *lineFormat) put(s *sheet, t target, w Wish) ([]byte, json.RawMessage, e
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := d.audit(s, out, t, w, m); err != nil {
+	if err := d.audit(s, out, t, m, func(after *sheet) bool { return d.holds(after, t, w) }); err != nil {
 		return nil, nil, err
 	}
 	return out, encode(m), nil
@@ -187,8 +195,8 @@ func (d *lineFormat) Holds(text []byte, w Wish) bool {
 	return err == nil && d.holds(s, t, w)
 }
 
-// refusesMember reports whether w adds a list member, although the format has no lists.
-func (d *lineFormat) refusesMember(w Wish) bool { return w.Member && d.lone != "" && !w.Absent }
+// refusesMember reports whether w is about a list member, although the format has no lists.
+func (d *lineFormat) refusesMember(w Wish) bool { return w.Member && d.lone != "" }
 
 // read parses a text, after rejecting NUL bytes and bare carriage returns as line endings.
 func (d *lineFormat) read(text []byte, t target) (*sheet, error) {
@@ -227,17 +235,27 @@ func (d *lineFormat) holds(s *sheet, t target, w Wish) bool {
 	found := d.matches(s, t)
 	switch {
 	case w.Absent:
-		return len(found) == 0
+		return len(d.unwanted(s, w, found)) == 0
 	case d.checkUnambiguous(s, t) != nil, len(found) == 0:
 		return false
 	case w.Member:
 		return d.member(s, found, w.Value) >= 0
+	case len(d.addedTo(s, t, w, found)) > 0:
+		return false
 	}
 	win := s.rows[found[d.winner(t, found)]]
 	if d.wantsBare(s, w) {
 		return win.bare
 	}
 	return !win.bare && d.reads(s, s.raw(win), w.Value)
+}
+
+// unwanted takes the rows that set a key, and returns those that w removes: all, or those that have its member.
+func (d *lineFormat) unwanted(s *sheet, w Wish, found []int) []int {
+	if !w.Member {
+		return found
+	}
+	return slices.DeleteFunc(slices.Clone(found), func(i int) bool { return s.rows[i].bare || !d.reads(s, s.raw(s.rows[i]), w.Value) })
 }
 
 // winner takes the rows that set the same key, and returns the position in that slice of the row that takes effect.
@@ -261,99 +279,6 @@ func (d *lineFormat) member(s *sheet, found []int, value any) int {
 		}
 	}
 	return -1
-}
-
-// maxCuts limits the number of rows that one edit removes, because an undo searches for each row's position separately.
-const maxCuts = 200
-
-// change returns the undo data and the text edited to satisfy w. The edit may consist of several replacements. The offset
-// of each assumes that the earlier replacements are already applied.
-func (d *lineFormat) change(s *sheet, t target, w Wish) (mark, []byte, error) {
-	found := d.matches(s, t)
-	if t.fresh {
-		found = nil
-	}
-	m := mark{Block: t.block, Key: t.key, Dialect: s.dialect}
-	switch {
-	case w.Absent && len(found) > maxCuts:
-		return m, nil, at(s.text, s.rows[found[0]].keyStart, "%s stands on %d lines, more than can be taken away one by one", quote(t.key), len(found))
-	case w.Absent:
-		for k := len(found) - 1; k >= 0; k-- {
-			m.Ops = append(m.Ops, cutOp(s, found, found[k], found[k]))
-		}
-	case w.Member, len(found) == 0:
-		o, err := d.addOp(s, t, w, found)
-		if err != nil {
-			return m, nil, err
-		}
-		m.Ops = append(m.Ops, o)
-	default:
-		o, err := d.setOp(s, t, w, found[d.winner(t, found)])
-		if err != nil {
-			return m, nil, err
-		}
-		m.Ops = append(m.Ops, o)
-	}
-	m.Did = m.Ops[0].Do
-	out := m.seal(s.text)
-	return m, out, nil
-}
-
-// setOp replaces the value of a row.
-func (d *lineFormat) setOp(s *sheet, t target, w Wish, i int) (op, error) {
-	r := s.rows[i]
-	if d.wantsBare(s, w) {
-		return op{Do: doSet, At: r.keyEnd, Row: i, Old: s.text[r.keyEnd:r.valEnd], Naked: true, Prev: s.context(i - 1), Above: s.above(i)}, nil
-	}
-	raw, err := d.spelled(s, w, s.raw(r))
-	if err != nil {
-		return op{}, ofValue(placed(s.text, r.val, err))
-	}
-	o := op{Do: doSet, At: r.val, Row: i, Old: s.text[r.val:r.valEnd], New: []byte(raw), Raw: []byte(raw), Prev: s.context(i - 1), Above: s.above(i)}
-	if bytes.HasSuffix(s.text[:r.val], []byte(" =")) && raw != "" {
-		o.Lead, o.New = " ", append([]byte(" "), o.New...)
-	}
-	if r.bare {
-		// Format a whole new line, only to copy its separator between key and value.
-		line := d.pair(s, s.near(r.block, i), t, raw)
-		line = strings.TrimLeft(line, " \t")
-		o.At, o.Old, o.New, o.Bare = r.keyEnd, nil, []byte(strings.TrimPrefix(line, t.key)), true
-	}
-	return o, nil
-}
-
-// audit parses the edited text again, because an edit can change the meaning of nearby lines. It fails unless w is
-// satisfied, all other settings are unchanged, and the undo is exact.
-func (d *lineFormat) audit(s *sheet, out []byte, t target, w Wish, m mark) error {
-	where := m.Ops[len(m.Ops)-1].At
-	after, err := d.read(out, t)
-	if err != nil {
-		return at(s.text, where, "it cannot be edited here: the result would not be readable")
-	}
-	if !d.holds(after, t, w) {
-		return at(s.text, where, "it cannot be edited here: %s would not be read back as it was written", quote(t.key))
-	}
-	if !slices.Equal(d.others(s, t), d.others(after, t)) {
-		return at(s.text, where, "it cannot be edited here without changing what lies beside it")
-	}
-	if !bytes.Equal(m.back(out), s.text) {
-		return at(s.text, where, "it cannot be edited here: the way back would not be exact")
-	}
-	return nil
-}
-
-// others returns all settings and directives except the target key, each with its section, for comparison.
-func (d *lineFormat) others(s *sheet, t target) []string {
-	var said []string
-	for _, r := range s.rows {
-		name := s.blocks[r.block].name
-		isSetting := r.kind == pairRow || r.kind == otherRow
-		if !isSetting || (d.sameKey(s, r.key, t.key) && d.chosen(s, r.block, t)) {
-			continue
-		}
-		said = append(said, name+"\x00"+strings.TrimRight(string(s.text[r.start:r.end]), "\r\n"))
-	}
-	return said
 }
 
 // near returns the row whose style a new row copies: the section's last key before row i, or else any key of the

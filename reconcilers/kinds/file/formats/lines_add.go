@@ -77,6 +77,7 @@ func (d *lineFormat) home(s *sheet, t target, found []int) int {
 		return s.rows[found[len(found)-1]].block
 	}
 	home := -1
+	t.anySection = false // a new row goes into the section that the target names
 	for i := range s.blocks {
 		takesPrecedence := home < 0 || !d.first
 		if !t.fresh && d.chosen(s, i, t) && takesPrecedence {
@@ -222,7 +223,7 @@ func (s *sheet) runsInto(where int) int {
 	for i >= 0 && (s.rows[i].end > where || s.rows[i].kind == commentRow) {
 		i--
 	}
-	mayJoinLines := s.dialect == plainINI || s.dialect.grammar().joins
+	mayJoinLines := slices.Contains([]dialect{plainINI, goINI, pamEnv}, s.dialect) || s.dialect.grammar().joins
 	if i < 0 || !mayJoinLines || s.rows[i].isBlankOrHeader() {
 		return -1
 	}
@@ -246,6 +247,15 @@ func cutOp(s *sheet, gone []int, i, j int) op {
 			o.Below = append(o.Below, s.context(k))
 			o.BelowKeys = append(o.BelowKeys, s.keyOf(k, s.rows[i].block))
 		}
+	}
+	return o
+}
+
+// cutRow returns the op that removes row i of the target key. The sorted slice is as for cutOp.
+func (s *sheet) cutRow(t target, gone []int, i int) op {
+	o := cutOp(s, gone, i, i)
+	if t.anySection {
+		o.Block = s.blocks[s.rows[i].block].name
 	}
 	return o
 }

@@ -36,6 +36,9 @@ func (s *sheet) behindHead(r row) bool {
 
 // chosen reports whether section b is the section to edit: it has t's name, and any position or values that t.which requires.
 func (d *lineFormat) chosen(s *sheet, b int, t target) bool {
+	if t.anySection {
+		return s.isGlobal(b)
+	}
 	if !d.sameBlock(s, s.blocks[b].name, t.block) {
 		return false
 	}

@@ -26,21 +26,34 @@ func (d *lineFormat) peel(f Format, text []byte, w Wish, receipt json.RawMessage
 // peelChanged undoes an edit in a text that others have changed since. golem owns the key, so a value that somebody
 // wrote over golem's is removed too.
 func (d *lineFormat) peelChanged(f Format, text []byte, w Wish, m mark) []byte {
-	whole := text
+	if _, err := d.read(text, d.targetOf(w, m)); err != nil {
+		return text
+	}
+	if m.Ops[0].Do == doCut {
+		if out, again, err := f.Put(text, w); err == nil && again != nil {
+			if back := d.peelOps(out, w, m); !bytes.Equal(back, out) { // somebody had added the key again
+				return back
+			}
+			return text
+		}
+	}
+	return d.peelOps(text, w, m)
+}
+
+// targetOf returns the target of the edit that m describes.
+func (d *lineFormat) targetOf(w Wish, m mark) target {
 	t := target{block: m.Block, key: m.Key, dialect: &m.Dialect, peels: true}
 	if d.aim != nil {
 		if aim, err := d.aim(w); err == nil {
 			t.which = aim.which
 		}
 	}
-	if _, err := d.read(text, t); err != nil {
-		return text
-	}
-	if m.Ops[0].Do == doCut {
-		if out, again, err := f.Put(text, w); err == nil && again != nil {
-			text = out // somebody had added the key again
-		}
-	}
+	return t
+}
+
+// peelOps undoes each op of m where it finds the op's row.
+func (d *lineFormat) peelOps(text []byte, w Wish, m mark) []byte {
+	whole, t := text, d.targetOf(w, m)
 	floor := 0
 	for k := len(m.Ops) - 1; k >= 0; k-- {
 		s, err := d.read(text, t)
@@ -50,7 +63,7 @@ func (d *lineFormat) peelChanged(f Format, text []byte, w Wish, m mark) []byte {
 		o := m.Ops[k]
 		switch o.Do {
 		case doSet:
-			text = d.unset(s, t, w, o)
+			text = d.unset(s, t.in(o.Block), w, o)
 		case doAdd:
 			added := t
 			if o.Key != "" {
@@ -246,9 +259,7 @@ func (s *sheet) alone(i int, there []string) bool {
 // section no longer exists. A TOML table may be spread over several places in a file. To keep its parts in order, floor
 // is the offset at which the last restored part ends; the second result is the floor for the next call.
 func (d *lineFormat) uncut(s *sheet, t target, w Wish, o op, floor int) ([]byte, int) {
-	if o.Block != "" {
-		t.block = o.Block
-	}
+	t = t.in(o.Block)
 	where := d.certain(s, t, o, floor)
 	if where < 0 {
 		where = d.gapOf(s, t, o, floor)

@@ -3,16 +3,10 @@ package formats
 import (
 	"encoding/json"
 	"slices"
-	"strings"
 )
 
-// Words returns a variant of the named format that adds Wish.Word to the text at the key, or removes it if Absent is
-// set. The other words are preserved.
-func Words(name string) (Format, bool) {
-	f, ok := Formats[name]
-	return wordFormat{f, name}, ok
-}
-
+// A wordFormat adds Wish.Word to the text at a key, or removes it if Absent is set, by giving the key a new value. The other
+// words are preserved. Line-based formats use lineWords, except for entries that golem 1 has applied.
 type wordFormat struct {
 	Format
 	name string
@@ -24,6 +18,7 @@ type wordMark struct {
 	// Text is the key's whole value after the edit, and Value is the underlying format's undo data.
 	Text  string          `json:"text"`
 	Value json.RawMessage `json:"value"`
+	Words wordEdit        `json:"words,omitzero"`
 }
 
 // Put implements Format.
@@ -35,7 +30,8 @@ func (f wordFormat) Put(text []byte, w Wish) ([]byte, json.RawMessage, error) {
 	if wordHolds(have, there, w) {
 		return text, nil, nil
 	}
-	m := wordMark{Did: doSet, Text: withWord(have, w)}
+	m := wordMark{Did: doSet}
+	m.Text = m.Words.apply(have, w)
 	if !there {
 		m.Did = doAdd
 	}
@@ -59,14 +55,8 @@ func (f wordFormat) Peel(text []byte, w Wish, receipt json.RawMessage) []byte {
 		return text
 	case have == m.Text:
 		return f.Format.Peel(text, whole(w, m.Text), m.Value)
-	case hasWord(have, w) == w.Absent:
-		return text // somebody has already undone the edit
 	}
-	w.Absent = !w.Absent
-	if out, _, err := f.Format.Put(text, whole(w, withWord(have, w))); err == nil {
-		return out
-	}
-	return text
+	return m.Words.undo(f, text, w)
 }
 
 // Holds implements Format.
@@ -78,7 +68,27 @@ func (f wordFormat) Holds(text []byte, w Wish) bool {
 // wordHolds reports whether a key's value has w.Word, or lacks it if w.Absent is set. The boolean argument is false if
 // the key does not exist.
 func wordHolds(value string, there bool, w Wish) bool {
-	return (there && hasWord(value, w)) != w.Absent
+	if !there {
+		return w.Absent
+	}
+	if w.Legacy {
+		return hasLegacyWord(value, w) != w.Absent
+	}
+	words := splitterFor(value, w, "").split(value)
+	return (find(words, w.Word) >= 0) != w.Absent && !slices.ContainsFunc(words, func(s span) bool { return w.drops(s.word) })
+}
+
+// apply returns a value that satisfies w.
+func (e *wordEdit) apply(value string, w Wish) string {
+	if w.Legacy {
+		return withLegacyWord(value, w)
+	}
+	p := splitterFor(value, w, "")
+	e.isPlaced = find(p.split(value), w.Word) >= 0
+	if value = e.drop(p, value, w.Word, w); w.Absent || e.isPlaced {
+		return value
+	}
+	return p.with(value, w.Word, w)
 }
 
 // Check implements Checker.
@@ -108,38 +118,6 @@ func (f wordFormat) at(text []byte, w Wish) (have string, there bool, err error)
 
 // whole returns a Wish that sets w's key to text.
 func whole(w Wish, text string) Wish {
-	w.Value, w.Absent, w.Member = text, false, false
+	w.Value, w.Absent, w.Member, w.Before, w.After = text, false, false, nil, nil
 	return w
-}
-
-// separatorOf returns the separator between words: w.Separator if set, a comma if text looks comma-separated, and otherwise
-// a space.
-func separatorOf(text string, w Wish) string {
-	switch {
-	case w.Separator != "":
-		return w.Separator
-	case strings.Contains(text, ",") && !strings.Contains(strings.ReplaceAll(text, ", ", ","), " "):
-		return ","
-	}
-	return " "
-}
-
-func hasWord(text string, w Wish) bool {
-	return slices.ContainsFunc(strings.Split(text, separatorOf(text, w)), func(word string) bool { return strings.TrimSpace(word) == w.Word })
-}
-
-// withWord returns text with w.Word appended, or removed if w.Absent is set.
-func withWord(text string, w Wish) string {
-	sep := separatorOf(text, w)
-	if !w.Absent {
-		switch {
-		case strings.TrimSpace(text) == "":
-			return w.Word
-		case sep != " " && strings.Contains(text, sep+" "):
-			sep += " "
-		}
-		return strings.TrimRight(text, " ") + sep + w.Word
-	}
-	words := slices.DeleteFunc(strings.Split(text, sep), func(word string) bool { return strings.TrimSpace(word) == w.Word })
-	return strings.TrimLeft(strings.Join(words, sep), " ")
 }

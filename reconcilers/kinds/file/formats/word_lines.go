@@ -1,0 +1,253 @@
+package formats
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+)
+
+// lineWords is the Format that adds, replaces or removes a word in an INI, env or keyword text. It reads all lines of the
+// key that its program adds up, and edits values with variables or several lines as they are written.
+type lineWords struct {
+	wordFormat
+	d *lineFormat
+}
+
+// A lineWordsMark is the undo data of lineWords.
+type lineWordsMark struct {
+	mark
+	Words wordEdit `json:"words"`
+}
+
+// A wordRow is a row's value, prepared for an edit of its words.
+type wordRow struct {
+	splitter
+	text string
+	// isDecoded is true if text is the value as its program reads it. Otherwise the raw value is open, text and close.
+	isDecoded   bool
+	open, close string
+}
+
+// wordRowOf prepares the value of row r.
+func (d *lineFormat) wordRowOf(s *sheet, r row, w Wish) wordRow {
+	g, raw := d.grammarOf(s, w), s.raw(r)
+	known := g.marksOf(r.key)
+	var v wordRow
+	if v.text, v.isDecoded = d.decode(s, raw); !v.isDecoded {
+		v.text = raw
+		isQuoted := len(raw) > 1 && has(`"'`, raw[0]) && raw[len(raw)-1] == raw[0]
+		if isQuoted && (d == env || g.isQuoted(raw) || known == ",") {
+			v.open, v.text, v.close = raw[:1], raw[1:len(raw)-1], raw[:1]
+		}
+		if d == keyword && known == "," && v.text != "" && has("+^-", v.text[0]) { // ssh combines such a list with its default
+			v.open, v.text = v.open+v.text[:1], v.text[1:]
+		}
+	}
+	v.splitter = splitterFor(v.text, w, known)
+	if d == ini {
+		v.comments = g.comments
+		if g.spaced {
+			v.behind = g.behind
+		}
+	}
+	return v
+}
+
+// decode returns the text that the file's program reads for a raw value. It returns false for a value with variables or
+// several lines, and for a keyword's, whose quotes belong to single words.
+func (d *lineFormat) decode(s *sheet, raw string) (string, bool) {
+	switch {
+	case d == keyword || strings.Contains(raw, "\n"):
+		return "", false
+	case d == env:
+		return s.dialect.readVariable(raw)
+	}
+	text, ok := s.dialect.grammar().read(raw)
+	return text, ok && !strings.HasPrefix(text, "\x00") // see phpConstant
+}
+
+// spell returns a word as it is written in v.text.
+func (v wordRow) spell(d *lineFormat, s *sheet, word string) (string, error) {
+	switch {
+	case d == keyword:
+		return quoteWord(withoutQuotes(word)), nil
+	case v.isDecoded || isPlain(word):
+		return word, nil
+	case d == env && v.open == `"`:
+		return shellEscaper.Replace(word), nil
+	case d == env && v.open == "'" && !strings.Contains(word, "'"):
+		return word, nil
+	case d == ini:
+		if raw, err := d.spell(s, word, ""); err == nil && raw == word {
+			return word, nil
+		}
+	}
+	return "", ofValue(refuse("the word needs quotes, which do not fit into the value there; declare the whole value"))
+}
+
+// raw returns the raw value for an edited text.
+func (v wordRow) raw(d *lineFormat, s *sheet, r row, text string) (string, error) {
+	gainsBlank := d == env && v.open == "" && strings.Count(text, " ") > strings.Count(v.text, " ")
+	switch {
+	case v.isDecoded:
+		return d.spell(s, text, s.raw(r))
+	case gainsBlank && strings.ContainsAny(text, "\"'\\~"):
+		return "", refuse("the value there has no quotes around the whole of it; declare the whole value")
+	case gainsBlank:
+		return `"` + text + `"`, nil
+	}
+	return v.open + text + v.close, nil
+}
+
+// rowsFor returns the rows in which w's word counts. A word that must be absent counts in every row of the key.
+func (f lineWords) rowsFor(s *sheet, t target, w Wish) []int {
+	found := f.d.matches(s, t)
+	if w.Absent {
+		return found
+	}
+	rows := f.d.effective(s, t, w, found)
+	if n := len(rows); n > 1 && f.d.voids != nil && f.d.voids(s, s.raw(s.rows[rows[n-1]])) {
+		return append(rows[:0:0], rows[n-1])
+	}
+	return rows
+}
+
+// look reports whether the key has w's word, and whether it has a word that w drops.
+func (f lineWords) look(s *sheet, t target, w Wish) (hasWord, hasDropped bool) {
+	for _, i := range f.rowsFor(s, t, w) {
+		v := f.d.wordRowOf(s, s.rows[i], w)
+		words := v.split(v.text)
+		hasWord = hasWord || find(words, w.Word) >= 0
+		hasDropped = hasDropped || slices.ContainsFunc(words, func(s span) bool { return w.drops(s.word) })
+	}
+	return hasWord, hasDropped
+}
+
+func (f lineWords) holds(s *sheet, t target, w Wish) bool {
+	hasWord, hasDropped := f.look(s, t, w)
+	return hasWord != w.Absent && !hasDropped && f.checkRows(s, t, w) == nil
+}
+
+// checkRows returns an error if golem cannot be sure of the words in a row of the key.
+func (f lineWords) checkRows(s *sheet, t target, w Wish) error {
+	for _, i := range f.d.matches(s, t) {
+		if r := s.rows[i]; strings.HasSuffix(f.d.wordRowOf(s, r, w).open, "-") {
+			return at(s.text, r.val, "this list names what ssh leaves out of its default; declare the whole value")
+		}
+	}
+	return f.d.checkUnambiguous(s, t)
+}
+
+// Holds implements Format.
+func (f lineWords) Holds(text []byte, w Wish) bool {
+	s, t, err := f.d.open(text, w)
+	return err == nil && f.holds(s, t, w)
+}
+
+// Put implements Format.
+func (f lineWords) Put(text []byte, w Wish) ([]byte, json.RawMessage, error) {
+	s, t, err := f.d.open(text, w)
+	switch {
+	case err != nil:
+		return nil, nil, err
+	case f.holds(s, t, w):
+		return text, nil, nil
+	case len(f.d.matches(s, t)) == 0:
+		return f.d.Put(text, whole(w, w.Word))
+	}
+	if err := f.checkRows(s, t, w); err != nil {
+		return nil, nil, err
+	}
+	if err := oneEncoding(text, w.Word); err != nil {
+		return nil, nil, err
+	}
+	m, err := f.change(s, t, w)
+	if err != nil {
+		return nil, nil, err
+	}
+	out := m.seal(text)
+	if err := f.d.audit(s, out, t, m.mark, func(after *sheet) bool { return f.holds(after, t, w) }); err != nil {
+		return nil, nil, err
+	}
+	return out, encode(m), nil
+}
+
+// change returns the ops that make the key's rows satisfy w, from the last row up.
+func (f lineWords) change(s *sheet, t target, w Wish) (lineWordsMark, error) {
+	rows := f.rowsFor(s, t, w)
+	m := lineWordsMark{mark: mark{Did: doSet, Block: s.blocks[s.rows[rows[0]].block].name, Key: t.key, Dialect: s.dialect}}
+	hasWord, hasDropped := f.look(s, t, w)
+	m.Words.isPlaced = hasWord
+	home := f.homeOfWord(s, rows, w)
+	g := f.d.grammarOf(s, w)
+	var gone []int
+	for _, i := range slices.Backward(rows) {
+		r := s.rows[i]
+		v := f.d.wordRowOf(s, r, w)
+		spelled, err := v.spell(f.d, s, w.Word)
+		if err != nil && !w.Absent {
+			return m, err
+		}
+		text := m.Words.drop(v.splitter, v.text, spelled, w)
+		if !hasDropped && i == home {
+			text = v.with(text, spelled, w)
+		}
+		if text == v.text {
+			continue
+		}
+		if isEmptied := len(v.split(text)) == 0; isEmptied && (f.d == keyword || isAmong(t.key, g.adds)) {
+			gone = slices.Insert(gone, 0, i)
+			if len(gone) == len(rows) && isAmong(t.key, g.restricts) {
+				return m, at(s.text, r.val, "this is the last word of %s, and without one nothing is restricted; add another word first", r.key)
+			}
+			m.Ops = append(m.Ops, s.cutRow(t, gone, i))
+			continue
+		}
+		raw, err := v.raw(f.d, s, r, text)
+		if err != nil {
+			return m, ofValue(placed(s.text, r.val, err))
+		}
+		o := f.d.rawOp(s, t, i, raw)
+		o.Block = s.blocks[r.block].name
+		m.Ops = append(m.Ops, o)
+	}
+	return m, nil
+}
+
+// homeOfWord returns the row that gets a new word: one with the word's old neighbour, or else the last.
+func (f lineWords) homeOfWord(s *sheet, rows []int, w Wish) int {
+	for _, i := range rows {
+		v := f.d.wordRowOf(s, s.rows[i], w)
+		if slices.ContainsFunc(v.split(v.text), func(s span) bool { return s.word == w.After || s.word == w.Before }) {
+			return i
+		}
+	}
+	return rows[len(rows)-1]
+}
+
+// Peel implements Format. A row that is as golem left it gets its old bytes. In any other, only the word is undone.
+func (f lineWords) Peel(text []byte, w Wish, receipt json.RawMessage) []byte {
+	var m lineWordsMark
+	if json.Unmarshal(receipt, &m) != nil || len(m.Ops) == 0 {
+		return text
+	}
+	if sum(text) == m.Sum {
+		return m.back(text)
+	}
+	s, t, err := f.d.open(text, w)
+	if err != nil {
+		return text
+	}
+	if w.Absent && !f.holds(s, t, w) {
+		return text // somebody has put the word back
+	}
+	exact := Wish{Steps: w.Steps, Dialect: w.Dialect, Member: true, anySection: w.anySection} // a member is found only by its value
+	isAsLeft := func(o op) bool { return o.Do == doCut || f.d.ours(s, t.in(o.Block), exact, o) >= 0 }
+	if !slices.ContainsFunc(m.Ops, func(o op) bool { return !isAsLeft(o) }) {
+		return f.d.peelOps(text, exact, m.mark)
+	}
+	if len(f.d.matches(s, t)) == 0 { // somebody has removed the key
+		return text
+	}
+	return m.Words.undo(f, text, w)
+}
