@@ -103,7 +103,7 @@ var olderEntries = []olderEntry{
 func TestReleasedEntriesAreTakenOver(t *testing.T) {
 	harness.AsRoot(t, "give files to their owners")
 	if *makeReleased != "" {
-		recordEntries(t, *makeReleased)
+		recordEntries(t, *makeReleased, *makeReleased, olderEntries)
 	}
 	folders, err := filepath.Glob(releases + "/*/host.hcl")
 	if err != nil || len(folders) < 2 {
@@ -150,12 +150,12 @@ func olderBox(t *testing.T, commit string) *harness.Box {
 	return b
 }
 
-// recordEntries has a released golem edit olderEntries, and packs the result.
-func recordEntries(t *testing.T, commit string) {
+// recordEntries has a released golem edit the files, and packs the result under a name.
+func recordEntries(t *testing.T, commit, name string, files []olderEntry) {
 	t.Helper()
 	b := harness.NewBox(t)
 	var scroll strings.Builder
-	for _, f := range olderEntries {
+	for _, f := range files {
 		b.Write("tree"+f.path, f.text)
 		for i, e := range f.entries {
 			fmt.Fprintf(&scroll, "entry %q {\n  path = %q\n  key  = %s\n  %s\n", fmt.Sprint(f.path, i), f.path, e[0], e[1])
@@ -177,7 +177,7 @@ func recordEntries(t *testing.T, commit string) {
 	if a := b.Finish(cmd); a.Code != 0 {
 		t.Fatalf("the released golem: exit %d\n%s%s", a.Code, a.Stdout, a.Stderr)
 	}
-	b.Must(pack(b.Dir, entriesOf(commit)))
+	b.Must(pack(b.Dir, entriesOf(name)))
 }
 
 // wantOlder wants a text in each file.

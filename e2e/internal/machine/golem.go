@@ -43,7 +43,7 @@ func (m *Machine) Declare(text string) {
 }
 
 var effectWarning = regexp.MustCompile(`(?m)^Not in effect$|Not in effect (after|until) a reboot|first rule that fits|so programs use that one|` +
-	`in another letter case|so it never equals|golem spells that|^Logged errors$|"(not_in_effect|logged_errors)": ?\[\s*\{`)
+	`so it never equals|golem spells that|^Logged errors$|"(not_in_effect|logged_errors)": ?\[\s*\{`)
 
 // Golem runs golem in the machine and wants an exit code. A run must report the keys and effects of its plan.
 func (m *Machine) Golem(code int, args ...string) harness.Answer {

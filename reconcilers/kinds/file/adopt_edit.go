@@ -98,8 +98,8 @@ func adoptEntry(_ context.Context, w *port.World, id string) (scrolls.Attrs, err
 	}
 	var value any
 	there := false
-	for _, places := range []bool{false, true} { // a number may be a name or a list index
-		if key := keyOf(steps, places); !there && key != nil {
+	for _, key := range []any{keyOf(steps, false), keyOf(steps, true), keyWithFields(steps)} { // a step may be a name, an index or fields
+		if !there && key != nil {
 			a["key"] = key
 			if value, there, err = edit.GetEntry(a, content); err != nil {
 				return nil, port.Refuse("%s: %v", host.Quoted(pathOf(a)), err)
@@ -176,6 +176,27 @@ func keyOf(steps []string, places bool) any {
 		return nil
 	case plain && !counts:
 		return strings.Join(steps, ".")
+	}
+	return list
+}
+
+// keyWithFields returns an entry's "key" argument in which a component like job_name=node chooses an item, or nil if there is
+// no such component.
+func keyWithFields(steps []string) any {
+	list, chooses := port.AnyList(steps), false
+	for i, step := range steps {
+		fields := map[string]any{}
+		for pair := range strings.SplitSeq(step, ",") {
+			if name, text, isField := strings.Cut(pair, "="); isField {
+				fields[name] = edit.MemberOf(text)
+			}
+		}
+		if len(fields) > 0 {
+			list[i], chooses = fields, true
+		}
+	}
+	if !chooses {
+		return nil
 	}
 	return list
 }

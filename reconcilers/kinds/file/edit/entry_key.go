@@ -105,6 +105,17 @@ func MemberText(v any) string {
 	return strings.TrimSuffix(b.String(), "\n")
 }
 
+// MemberOf returns the value that MemberText formats as text.
+func MemberOf(text string) any {
+	var v any
+	d := json.NewDecoder(strings.NewReader(text))
+	d.UseNumber()
+	if !json.Valid([]byte(text)) || d.Decode(&v) != nil {
+		return text
+	}
+	return v
+}
+
 func entryIdentity(a scrolls.Attrs) []string {
 	args := entryArgumentsOf(a)
 	parts := []string{args.path, strings.Join(StepTexts(a), "\x00")}

@@ -235,8 +235,16 @@ func (e Editor) document(text []byte, w Wish) (any, error) {
 		return readTOML(text)
 	}
 	return jsonDocuments.of(text, func(text []byte) (any, error) {
-		doc, _, err := jsonFormat{}.get(text, Wish{})
-		return doc, err
+		path, err := scanJSON(text, nil, nil)
+		if err != nil || path.blank {
+			return nil, err
+		}
+		s := jsonScan{text: text, at: textStart(text)}
+		if err := s.space(); err != nil {
+			return nil, err
+		}
+		doc, _ := readJSON(text[s.at:]) // the edit refuses a name that is there twice on the way to its key
+		return doc, nil
 	})
 }
 

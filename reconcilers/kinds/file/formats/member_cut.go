@@ -10,7 +10,7 @@ import (
 
 // A memberCutter is the Format that removes a member from a list in JSON, YAML or TOML. It checks each step, forth and
 // back, against the decoded document.
-type memberCutter struct{ Editor }
+type memberCutter struct{ editor Editor }
 
 // A cutReceipt is the undo data of removed members, in the order of their removal.
 type cutReceipt struct {
@@ -44,7 +44,7 @@ func (w Wish) isGone(member any) bool {
 
 // list returns the decoded document, and the list at w's key, which is nil if the key is missing.
 func (f memberCutter) list(text []byte, w Wish) (doc any, list []any, err error) {
-	if doc, err = f.document(text, w); err != nil {
+	if doc, err = f.editor.document(text, w); err != nil {
 		return nil, nil, err
 	}
 	v, _ := lookup(doc, w.Steps)
@@ -98,7 +98,7 @@ func (f memberCutter) Put(text []byte, w Wish) ([]byte, json.RawMessage, error) 
 // cutsOf returns the splices that remove member i of the list at w's key, in order.
 func (f memberCutter) cutsOf(text []byte, w Wish, i int) ([]splice, error) {
 	steps := append(slices.Clone(w.Steps), Step{Index: i, Place: true})
-	switch f.format.(type) {
+	switch f.editor.format.(type) {
 	case yamlFormat:
 		return cutsOfYAML(text, w.Document, steps)
 	case tomlFormat:
@@ -215,10 +215,10 @@ func (f memberCutter) putBack(text []byte, w Wish, c memberCut) []byte {
 	back := Wish{Steps: w.Steps, Document: w.Document, Member: true, Value: member}
 	_, list, _ := f.list(text, w) // Peel has read it
 	isNext := func(m any) bool { return shortHash(encode(m)) == c.Next }
-	if i := slices.IndexFunc(list, isNext); i >= 0 && f.name != "toml" {
+	if i := slices.IndexFunc(list, isNext); i >= 0 && f.editor.name != "toml" {
 		back.Before = list[i]
 	}
-	if out, _, err := f.format.Put(text, back); err == nil {
+	if out, _, err := f.editor.format.Put(text, back); err == nil {
 		return out
 	}
 	return text

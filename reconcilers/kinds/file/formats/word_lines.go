@@ -44,6 +44,7 @@ func (d *lineFormat) wordRowOf(s *sheet, r row, w Wish) wordRow {
 		}
 	}
 	v.splitter = splitterFor(v.text, w, known)
+	v.hasEscapes = d == env && v.open == `"`
 	if d == ini {
 		v.comments = g.comments
 		if g.spaced {

@@ -16,6 +16,7 @@ type splitter struct {
 	isKnown, isGuess bool
 	comments         string // the characters that start a comment inside a value of several lines
 	behind           string // those of them that may also follow a word
+	hasEscapes       bool   // the value is a shell's text in double quotes
 }
 
 // A span is one word of a value.
@@ -129,7 +130,11 @@ func (p splitter) split(text string) (words []span) {
 			i += groupLength(text[i:], i == from || text[i-1] == '=')
 		}
 		word := strings.TrimRight(text[from:i], whiteSpace)
-		words = append(words, span{from, from + len(word), withoutQuotes(word)})
+		found := span{from, from + len(word), withoutQuotes(word)}
+		if literal, ok := readDouble(word); ok && p.hasEscapes {
+			found.word = literal
+		}
+		words = append(words, found)
 	}
 	return words
 }
@@ -237,6 +242,9 @@ func (e *wordEdit) drop(p splitter, text, spelled string, w Wish) string {
 			continue
 		}
 		gone := droppedWord{Word: text[words[i].from:words[i].to]}
+		if p.hasEscapes {
+			gone.Word = words[i].word
+		}
 		if i > 0 {
 			gone.Previous = words[i-1].word
 		}
