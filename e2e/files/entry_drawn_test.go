@@ -10,6 +10,7 @@ import (
 
 	"gopkg.in/ini.v1"
 
+	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
 	"golem/e2e/steady"
 )
@@ -55,8 +56,8 @@ var askedPrograms = []askedProgram{
 		name: "postfix", path: "/etc/postfix-asked/main.cf",
 		prepare: `cp /usr/share/postfix/main.cf.debian FILE; : >/etc/postfix-asked/master.cf
  printf 'mynetworks = 127.0.0.0/8,\n# why\n\t[::1]/128\n' >>FILE`,
-		ask:     `postconf -c "$(dirname FILE)" -h "$1"`,
-		text:    "smtpd_banner", manual: []string{"$myhostname ESMTP $mail_name", "${stress?{10}:{300}}s"}, truth: "biff", truths: [2]string{"yes", "no"},
+		ask:  `postconf -c "$(dirname FILE)" -h "$1"`,
+		text: "smtpd_banner", manual: []string{"$myhostname ESMTP $mail_name", "${stress?{10}:{300}}s"}, truth: "biff", truths: [2]string{"yes", "no"},
 		list: "mynetworks", words: []string{"127.0.0.0/8", "[::1]/128", "10.0.0.0/8", "!192.168.0.1"}, separators: ", ",
 	},
 	{
@@ -190,4 +191,30 @@ mkdir -p /srv/asked /etc/postfix-asked`)
 			t.Errorf("after destroy, %s is\n%s", p.path, now)
 		}
 	}
+}
+
+func TestAFileThatAPackageBringsDecidesWhatItsEntriesMean(t *testing.T) {
+	t.Parallel()
+	m := machine.Boot(t)
+	m.Repo(machine.Package{Name: "tool", Postinst: `echo DEBUG=no >/etc/default/tool; printf 'jobs:\n- name: a\n- name: b\n' >/etc/tool.yml`})
+	const entries = `
+entry "/etc/default/tool" {
+  key   = "DEBUG"
+  value = true
+}
+entry "/etc/tool.yml" {
+  for_each = toset(["b", "a"])
+  key      = ["jobs", { name = each.key }, "port"]
+  value    = 1
+}
+`
+	m.Declare(entries)
+	harness.SaysAll(t, m.ApplyFails(1), "does not show which word", "the file is missing")
+	m.Declare(`apt "tool" {}` + entries)
+	m.Apply()
+	m.Holds("/etc/default/tool", "DEBUG=yes\n")
+	m.Holds("/etc/tool.yml", "jobs:\n- name: a\n  port: 1\n- name: b\n  port: 1\n")
+
+	m.Declare(`apt "tool" {}` + strings.Replace(entries, `"b", "a"`, `"b", "a", "c"`, 1))
+	harness.Says(t, strings.Join(strings.Fields(m.ApplyFails(1)), " "), `no item of "jobs" has name = "c"`)
 }

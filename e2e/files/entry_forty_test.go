@@ -40,7 +40,8 @@ for k in f.get_keys(g)[0]: print(k + "=" + f.get_string(g, k))'`
 var fortyPackages = strings.Fields(`chrony cron etckeeper fail2ban gir1.2-glib-2.0 htop initramfs-tools logrotate mariadb-server mercurial mosquitto
 	nfs-common ngircd opendkim php8.2-fpm postgresql-common python3-gi redis-server stunnel4 supervisor sysstat tor ufw`)
 
-// fortyFiles were chosen before golem knew the rules of their programs.
+// fortyFiles were chosen before golem knew the rules of their programs. Two of them show no words for true and false, so golem
+// refuses a truth value for AvoidDiskWrites and NEED_STATD. Those have the printed cure.
 //
 //nolint:misspell // mosquitto is a package
 var fortyFiles = []packagedFile{
@@ -141,7 +142,7 @@ ls /run/mosquitto; kill $!; wait; cat /var/log/mosquitto/*.log; echo "$(ls /var/
 		"/etc/default/ufw", "", byUfw,
 		askedEdit{`"IPV6"`, `false`, "'ipv6': 'no'"},
 		askedEdit{`"IPT_TRACE"`, `true`, "'ipt_trace': 'yes'"},
-		askedEdit{`"IPT_MODULES"`, "", "ipt_modules"},
+		askedEdit{`"MANAGE_BUILTINS"`, "", "manage_builtins"},
 	},
 	{
 		"/etc/ufw/ufw.conf", asEnv, byUfw,
@@ -231,7 +232,7 @@ echo x >/srv/probe.log; logrotate --debug --force /srv/probe.conf 2>&1`,
 	{
 		"/usr/share/tor/tor-service-defaults-torrc", asKeyword, `tor --defaults-torrc FILE --dump-config full 2>&1`,
 		askedEdit{`"CookieAuthentication"`, `false`, "\nCookieAuthentication 0"},
-		askedEdit{`"AvoidDiskWrites"`, `true`, "AvoidDiskWrites 1"},
+		askedEdit{`"AvoidDiskWrites"`, `1`, "AvoidDiskWrites 1"},
 		askedEdit{`"PidFile"`, "", "tor.pid"},
 	},
 	{
@@ -272,7 +273,7 @@ echo x >/srv/probe.log; logrotate --debug --force /srv/probe.conf 2>&1`,
 	},
 	{
 		"/etc/default/nfs-common", "", byShell,
-		askedEdit{`"NEED_STATD"`, `false`, "NEED_STATD=no"},
+		askedEdit{`"NEED_STATD"`, `"no"`, "NEED_STATD=no"},
 		askedEdit{`"RPCGSSDOPTS"`, `"-v -v"`, "RPCGSSDOPTS=-v -v"},
 		askedEdit{`"NEED_GSSD"`, "", "NEED_GSSD"},
 	},

@@ -67,7 +67,7 @@ func TestAMisreadEntryOfGolem1StaysAndIsAProblemUntilItsCure(t *testing.T) {
 		}
 		b.Apply()
 		wantFiles(b, "after an upgrade", func(f olderEntry) string { return left[f.path] })
-		status := strings.Join(strings.Fields(b.Want(3, "status").Stdout), " ")
+		status := strings.ReplaceAll(b.Want(3, "status", "--json").Stdout, `\"`, `"`)
 		for _, f := range misreadEntries {
 			harness.Says(t, status, f.anew[0])
 		}

@@ -206,7 +206,7 @@ func (b *builder) putAll(content []byte) error {
 		put, quickly := adder.Put(layer.Glyph, content, hint)
 		if !quickly {
 			var err error
-			if put, err = kindOf(layer.Glyph).Edit.Put(b.toPut(layer), slices.Clip(content), hint); err != nil {
+			if put, err = kindOf(layer.Glyph).Edit.Put(b.toPut(layer, &b.want), slices.Clip(content), hint); err != nil {
 				return b.editError(layer.Glyph, err)
 			}
 		}
@@ -233,11 +233,15 @@ func (b *builder) putAll(content []byte) error {
 
 // toPut returns the glyph with which to reapply an edit. The edit keeps its previous formatting, like its quotes, unless
 // the declaration of the whole file has changed. It then follows the style of the new content.
-func (s *stack) toPut(layer *state.Layer) *scrolls.Glyph {
-	if !sameOptionalLayer(s.base, s.recorded.base) {
-		return layer.Glyph
+func (s *stack) toPut(layer *state.Layer, want *desired) *scrolls.Glyph {
+	g := layer.Glyph
+	if sameOptionalLayer(s.base, s.recorded.base) {
+		g = edit.AsPut(layer)
 	}
-	return edit.AsPut(layer)
+	if want.withoutEdits.Type == host.Absent {
+		return edit.InNewFile(g)
+	}
+	return g
 }
 
 // editsWithDiff returns the set of edits for which the plan shows a diff.

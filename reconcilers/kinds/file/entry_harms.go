@@ -1,9 +1,12 @@
 package file
 
 import (
+	"slices"
+
 	"golem/reconcilers/host"
 	"golem/reconcilers/kinds/file/edit"
 	"golem/reconcilers/port"
+	"golem/scrolls"
 	"golem/state"
 )
 
@@ -29,3 +32,22 @@ func entryHarms(t *port.Turn, layers []state.Layer, file *host.Node) (all []port
 	}
 	return all
 }
+
+// harmsOfEntries returns the harms of the entries that t changes or keeps. A plan has none for a missing file that an earlier
+// package or command may bring, since only that file can show what its program reads.
+func harmsOfEntries(w *port.World, t *port.Turn) []port.Harm {
+	if t.Step.After == nil {
+		return nil
+	}
+	harms := entryHarms(t, t.Step.After.Layers, &t.Replacement.To)
+	isMissing := t.Replacement.From.Type == host.Absent && !slices.ContainsFunc(glyphsIn(t.Step.After), declaresContent)
+	if len(harms) == 0 || !isMissing || w.Applying {
+		return harms
+	}
+	if w.AfterPrograms || port.PackagesThatMayBring(w, t.Resource, false) != "" {
+		return nil
+	}
+	return harms
+}
+
+func declaresContent(g *scrolls.Glyph) bool { return kindOf(g).IsBase() }

@@ -74,10 +74,7 @@ func cures(t *port.Turn, glyphs []*scrolls.Glyph, mode int) (lines []string, whe
 // refuseHarms gives t the harms of its change. A file that a package or a command has made during the run was unknown to the
 // plan, so there a harm is the error of the step.
 func refuseHarms(w *port.World, t *port.Turn) error {
-	t.Harms = append(exposures(w, t, &t.Replacement.From, &t.Replacement.To, glyphsIn(t.Step.After)), mistypedPathHarms(w, t)...)
-	if t.Step.After != nil {
-		t.Harms = append(t.Harms, entryHarms(t, t.Step.After.Layers, &t.Replacement.To)...)
-	}
+	t.Harms = slices.Concat(exposures(w, t, &t.Replacement.From, &t.Replacement.To, glyphsIn(t.Step.After)), mistypedPathHarms(w, t), harmsOfEntries(w, t))
 	for _, h := range t.Harms {
 		if w.Applying && !w.RollsBack && t.CreatesOrChanges(h.Key) {
 			return &harmError{phrases.WithHint("refuse "+string(h.Key)+": "+h.What, h.Advice())}

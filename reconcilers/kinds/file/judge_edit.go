@@ -129,7 +129,7 @@ func (d *describer) putDiff(key scrolls.Key) string {
 	// The cached result has no diff. Replay the edits to get the text before and after this edit.
 	content, err := readContent(d.w, d.Resource, r.on)
 	for j := 0; err == nil; j++ {
-		g := d.toPut(&d.edits[j])
+		g := d.toPut(&d.edits[j], d.want)
 		var put port.PutResult
 		if put, err = kindOf(g).Edit.Put(g, content, r.hints[j]); err == nil && j == i {
 			return d.seen.editDiff(content, put.Content)

@@ -85,6 +85,7 @@ func EntrySetting(a scrolls.Attrs) formats.Wish {
 		Value: args.value, Before: args.before, After: args.after, Document: args.document, Dialect: dialectOf(args, FormatOf(a)),
 		Word: args.word, Separator: args.separator, Spelled: args.recordedValue, Absent: args.absent, Prefix: args.prefix,
 		File: args.path, HasFormat: port.Str(a, "format") != "", HasDialect: args.hasDialect, Legacy: args.isLegacy,
+		IsNewFile: a[inNewFile] == true,
 	}
 	_, w.Dotted = a["key"].(string)
 	w.Steps, _ = entrySteps(a) // checked when loaded

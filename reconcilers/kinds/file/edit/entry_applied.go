@@ -10,11 +10,23 @@ import (
 	"golem/state"
 )
 
-// The internal arguments in which entryAsPut passes on how an entry was applied. Scrolls cannot set them.
+// The internal arguments that say how an entry was applied, and to which file. Scrolls cannot set them.
 const (
 	spelledThen     = "spelled then"
 	appliedByGolem1 = "applied by golem 1"
+	inNewFile       = "in a new file"
 )
+
+// InNewFile returns the glyph with which to apply an edit to a file that is missing.
+func InNewFile(g *scrolls.Glyph) *scrolls.Glyph {
+	if _, isList := g.Attrs["key"].([]any); g.Kind != EntryKind.Name || !isList { // only a key with fields needs to know
+		return g
+	}
+	marked := *g
+	marked.Attrs = maps.Clone(g.Attrs)
+	marked.Attrs[inNewFile] = true
+	return &marked
+}
 
 // entryAsPut returns an entry's glyph with the exact text that golem wrote for its value, and with the rules of the golem
 // that applied it. Another version of golem may read or format the entry differently, which must not rewrite the file.

@@ -194,6 +194,10 @@ func (d *lineFormat) memberDoubt(s *sheet, t target, rows []int, w Wish) *Doubt 
 		doubt.Cures = append(doubt.Cures, "value = "+quote(member)+" # to replace the old value")
 		return doubt
 	}
+	if len(rows) == 0 && isAmong(t.key, g.restricts) {
+		doubt.What, doubt.Cures = "this is the last line of "+t.key+", and without one nothing is restricted", []string{"# nothing, to remove the key"}
+		return doubt
+	}
 	for _, i := range rows {
 		v := d.wordRowOf(s, s.rows[i], Wish{Dialect: w.Dialect, Word: member})
 		if find(v.split(v.text), member) >= 0 && !strings.ContainsAny(member, whiteSpace) {

@@ -29,6 +29,8 @@ type Reading struct {
 	Steps []Step `json:"steps,omitempty"`
 	// AnySection is true if the program ignores the key's section.
 	AnySection bool `json:"any_section,omitempty"`
+	// MadeItem is true if the edit has added the item that its key chooses.
+	MadeItem bool `json:"made_item,omitempty"`
 	// Doubt is set if the edit is a guess.
 	Doubt *Doubt `json:"doubt,omitempty"`
 }
@@ -75,6 +77,9 @@ func Changed(receipt json.RawMessage) bool {
 // error is a *PlaceError.
 func (e Editor) Apply(text []byte, w Wish) (out []byte, receipt json.RawMessage, err error) {
 	meant, doubt, err := e.interpret(text, w)
+	if err != nil && w.IsNewFile && e.choosesItem(w) {
+		return e.makeItem(text, w)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -111,6 +116,8 @@ func (e Editor) Peel(text []byte, w Wish, receipt json.RawMessage) []byte {
 	w.Legacy = r == nil
 	switch {
 	case r == nil:
+	case r.MadeItem:
+		w = newItem(w)
 	case e.choosesItem(w): // the item may have moved in its list
 		var err error
 		if w, err = e.chooseItems(text, w); err != nil {

@@ -51,6 +51,8 @@ type Wish struct {
 	// File is the path of the text. HasFormat and HasDialect are true if the scroll names those.
 	File                  string
 	HasFormat, HasDialect bool
+	// IsNewFile is true if the file is missing, so that the text has only golem's edits. A package may still bring the file.
+	IsNewFile bool
 	// Dotted is true if the steps come from a string, whose dots may also belong to a name.
 	Dotted bool
 	// Legacy is true for an entry that golem 1 has applied. It keeps the meaning that it had then, until the scroll changes it.

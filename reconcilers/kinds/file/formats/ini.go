@@ -22,7 +22,7 @@ var ini = &lineFormat{
 	reads:      readsINI,
 	isComplete: func(s *sheet, raw string) bool { return s.dialect.grammar().checkRaw(raw) == nil },
 	pair:       pairINI,
-	ahead:      func(*sheet, int) int { return -1 },
+	ahead:      aheadINI,
 	voids:      func(s *sheet, raw string) bool { return s.dialect == systemdINI && raw == "" },
 	head:       headOfINI,
 	gap:        gapINI,
@@ -75,6 +75,15 @@ func aimINI(w Wish) (target, error) {
 		}
 	}
 	return t, nil
+}
+
+// aheadINI returns the row of PHP-FPM's first include in a section, or -1. A key below it would belong to the last section of
+// the included files.
+func aheadINI(s *sheet, block int) int {
+	if s.dialect != phpINI {
+		return -1
+	}
+	return aheadKeyword(s, block)
 }
 
 // headOfINI formats a new section header. For openssl, it writes "[ name ]" if the last header has such spaces.

@@ -76,6 +76,36 @@ func (e Editor) chooseItems(text []byte, w Wish) (Wish, error) {
 	return w, nil
 }
 
+// makeItem adds the item that w chooses to a file that is missing. A plan then shows the edit if a package may bring the
+// file, and the run looks again.
+func (e Editor) makeItem(text []byte, w Wish) ([]byte, json.RawMessage, error) {
+	if w.Absent {
+		return text, WithReading(nil, Reading{}), nil
+	}
+	out, receipt, err := e.format.Put(text, newItem(w))
+	if err != nil {
+		return nil, nil, err
+	}
+	return out, WithReading(receipt, Reading{MadeItem: true, Doubt: &Doubt{
+		Argument: "key", What: "the file is missing, so no item has these fields", Where: "before this block",
+		Cures: []string{"file " + quote(w.File) + ` { source = "FILE" }`},
+	}}), nil
+}
+
+// newItem returns a Wish that adds the first item that w chooses, with its fields and with w's value.
+func newItem(w Wish) Wish {
+	if w.Word != "" {
+		w = whole(w, w.Word)
+	}
+	for i, step := range slices.Backward(w.Steps) {
+		if step.Where != nil {
+			inner := Wish{Steps: w.Steps[i+1:], Value: w.Value, Member: w.Member}
+			w = Wish{Steps: w.Steps[:i], Value: wished(step.Where, inner), Member: true, Document: w.Document}
+		}
+	}
+	return w
+}
+
 // notOneItem returns the error for fields that no item of a list has, or that the items at several places have.
 func notOneItem(key []string, list []any, fields map[string]any, places []int) error {
 	name := quote(withDots(key))

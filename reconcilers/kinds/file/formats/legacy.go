@@ -16,7 +16,7 @@ import (
 func (e Editor) Misapplied(text []byte, applied, meant Wish, receipt json.RawMessage) *Doubt {
 	meant.Spelled = ""
 	_, isTruth := meant.Value.(bool)
-	if meant.Word == "" && (e.lines == nil || !isTruth) && e.isReadAsMeant(text, meant) {
+	if meant.Word == "" && (e.lines == nil || !isTruth) && e.isReadAsMeant(text, applied, meant) {
 		return nil
 	}
 	if !e.Holds(text, applied) {
@@ -43,20 +43,21 @@ func (e Editor) Misapplied(text []byte, applied, meant Wish, receipt json.RawMes
 		return e.certainDoubt(original, text, today)
 	}
 	misread := &Doubt{What: "its program does not read it as an earlier golem has written it"}
-	switch {
-	case len(today.Steps) != len(applied.Steps) || today.Steps[len(today.Steps)-1].text() != applied.Steps[len(applied.Steps)-1].text():
-		misread.What, misread.Cures = "an earlier golem has taken another key for it", []string{keyLine(namesOf(today.Steps))}
-	case meant.Word != "" && meant.Absent:
+	was, now := namesOf(applied.Steps), namesOf(today.Steps)
+	isOtherName := len(was) != len(now) || (len(now) > 0 && was[len(was)-1] != now[len(now)-1])
+	isOtherSection := meant.HasDialect && !slices.Equal(was, now) // without a written dialect, cureOf has a simpler cure
+	if isOtherName || isOtherSection {
+		return &Doubt{What: "an earlier golem has edited another key than its program reads", Cures: []string{keyLine(now)}}
+	}
+	misread.Cures = []string{e.cureOf(original, today, meant, separator)}
+	if meant.Word != "" && meant.Absent {
 		misread.What = "the word is still in the file"
-		fallthrough
-	default:
-		misread.Cures = []string{e.cureOf(original, today, meant, separator)}
 	}
 	return misread
 }
 
 // isReadAsMeant reports whether a text satisfies w by today's rules, without a doubt.
-func (e Editor) isReadAsMeant(text []byte, w Wish) bool {
+func (e Editor) isReadAsMeant(text []byte, applied, w Wish) bool {
 	today, doubt, err := e.interpret(text, w)
 	switch {
 	case err != nil:
@@ -65,6 +66,13 @@ func (e Editor) isReadAsMeant(text []byte, w Wish) bool {
 		return false
 	case e.lines == nil:
 		return reflect.DeepEqual(today.Steps, w.Steps)
+	}
+	// Most entries have the same rules as then, and need no further reading of the text.
+	hasSameKey := reflect.DeepEqual(today.Steps, w.Steps) && !today.anySection && !IsNamed(w.File, ShellFragments)
+	mayAddUp := isAmong(w.Steps[len(w.Steps)-1].text(), grammarNamed(cmp.Or(w.Dialect, systemdINI.grammar().Name)).adds)
+	hasSameValue := !w.Member && !isContainer(w.Value) && !mayAddUp
+	if hasSameKey && hasSameValue && applied.Dialect == w.Dialect {
+		return true
 	}
 	return e.format.Holds(text, today) && e.certainDoubt(text, text, today) == nil
 }
@@ -117,8 +125,8 @@ func (e Editor) cureOf(text []byte, today, meant Wish, separator string) string 
 		return "dialect = " + quote(dialect)
 	case meant.Word != "" && meant.Separator == "":
 		return "separator = " + quote(cmp.Or(separator, " ")[:1])
-	case meant.Word != "" && meant.Prefix == "":
-		return "prefix = " + quote(meant.Word)
+	case meant.Word != "":
+		return "separator = null"
 	}
 	return "dialect = null"
 }
