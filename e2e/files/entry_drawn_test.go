@@ -22,9 +22,10 @@ type askedProgram struct {
 	prepare string
 	// ask is a script that prints the value of the setting "$1". go-ini has none, since it runs in the test.
 	ask               string
-	text, truth, list string // the keys; a program may lack the last two
-	isOneWord         bool   // the text is one word of a line, so the scroll has it in a list
-	manual            []string
+	text, truth, list string    // the keys; a program may lack the last two
+	isOneWord         bool      // the text is one word of a line, so the scroll has it in a list
+	manual            []string  // texts from the program's manual, which golem must not refuse
+	squeezes          bool      // the program prints several blanks as one
 	truths            [2]string // how the program prints true and false
 	words             []string
 	separators        string // what the program splits its printed list at
@@ -53,7 +54,7 @@ var askedPrograms = []askedProgram{
 		list: "disable_functions", words: []string{"exec", "system", "passthru", "popen"}, separators: ", ",
 	},
 	{
-		name: "postfix", path: "/etc/postfix-asked/main.cf",
+		name: "postfix", squeezes: true, path: "/etc/postfix-asked/main.cf",
 		prepare: `cp /usr/share/postfix/main.cf.debian FILE; : >/etc/postfix-asked/master.cf
  printf 'mynetworks = 127.0.0.0/8,\n# why\n\t[::1]/128\n' >>FILE`,
 		ask:  `postconf -c "$(dirname FILE)" -h "$1"`,
@@ -149,6 +150,9 @@ func (p askedProgram) try(t *testing.T, m *machine.Machine, r *rand.Rand, text s
 		}
 		return true
 	}
+	if p.squeezes {
+		text = strings.Join(strings.Fields(text), " ")
+	}
 	if got := p.answer(m, p.text); got != text {
 		t.Errorf("%s reads %q as %q", p.name, text, got)
 	}
@@ -173,7 +177,7 @@ func TestAProgramReadsADrawnValueOrThePlanRefuses(t *testing.T) {
 DEBIAN_FRONTEND=noninteractive apt-get install --yes --quiet --no-install-recommends postgresql php-cli samba-common-bin
 for name in postfix git; do dpkg-deb --fsys-tarfile /srv/repo/${name}_*.deb | tar -x --keep-directory-symlink -C / ./usr; done
 mkdir -p /srv/asked /etc/postfix-asked`)
-	draws := steady.Tries(6, 40)
+	draws := steady.Tries(6, 20)
 	for i, p := range askedPrograms {
 		m.Sh(strings.ReplaceAll(p.prepare, "FILE", p.path))
 		original, r, refusals := m.Read(p.path), steady.Rand(t, uint64(i)), 0

@@ -39,7 +39,9 @@ func (e Editor) doubtOf(text, out []byte, w Wish) *Doubt {
 // mayBeInDoubt spares most entries of known programs a second reading of their text.
 func mayBeInDoubt(d *lineFormat, w Wish) bool {
 	isUnknownINI := d == ini && (w.Dialect == "" || len(w.Steps) == 3)
-	return isUnknownINI || w.Word != "" || w.Member || w.Dialect == pamEnv.grammar().Name
+	hasUnfitValues := w.Dialect == pamEnv.grammar().Name || w.Dialect == postfixINI.grammar().Name
+	isPart := w.Word != "" || w.Member
+	return isUnknownINI || isPart || hasUnfitValues
 }
 
 // wordDoubt takes a value before and after an edit of a word. It doubts a new separator that nothing shows, and the
@@ -208,20 +210,25 @@ func (d *lineFormat) memberDoubt(s *sheet, t target, rows []int, w Wish) *Doubt 
 	return nil
 }
 
-// valueDoubt doubts a value that the file's program would cut short.
+// valueDoubt doubts a value that the file's program would cut short, or refuse.
 func (d *lineFormat) valueDoubt(s *sheet, _ target, _ []byte, w Wish) *Doubt {
 	text, isText := w.Value.(string)
 	if w.Word != "" {
 		text, isText = w.Word, true
 	}
-	switch {
+	switch isUnknownINI := d == ini && s.dialect == plainINI && w.Dialect == ""; {
 	case !isText || w.Absent:
 	case s.dialect == pamEnv && !fitsPAM(text):
 		return &Doubt{
 			Argument: "value", What: `pam_env reads this file at a login, and takes no value with "#" or a line break, however it is quoted`,
 			Cures: []string{`dialect = "shell" # if no login needs this variable`},
 		}
-	case d == ini && s.dialect == plainINI && w.Dialect == "" && !plainINI.grammar().wrapped(text) && s.lacksMarkOf(text):
+	case s.dialect == postfixINI && hasStrayDollar(text):
+		return &Doubt{
+			Argument: "value", What: `Postfix stops at a "$" that begins no parameter's name`,
+			Cures: []string{`value = "…$$…" # two for each dollar sign`},
+		}
+	case isUnknownINI && !plainINI.grammar().wrapped(text) && s.lacksMarkOf(text):
 		return &Doubt{
 			Argument: "value", What: `some programs end a value at "#" or ";", and golem does not know the program of this file`,
 			Cures: []string{`dialect = "plain" # it reads the whole line`, `dialect = "go-ini" # it is written in Go`},

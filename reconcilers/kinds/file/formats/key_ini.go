@@ -28,7 +28,8 @@ func findINIKey(text []byte, w Wish) (Wish, *Doubt, error) {
 	names := namesOf(w.Steps)
 	w.Steps = Editor{lines: ini}.presumedKey(w)
 	mayBePHP := w.Dialect == phpINI.grammar().Name || (w.Dialect == "" && bytes.Contains(text, []byte("[PHP]")))
-	isSettled := !w.Dotted || (len(names) == 2 && hasSectionLine(text, names[0]))
+	isSectionAndName := len(names) == 2 && hasSectionLine(text, names[0]) && !bytes.Contains(text, []byte(withDots(names)))
+	isSettled := !w.Dotted || isSectionAndName
 	if grammarNamed(w.Dialect).noSections || (isSettled && !mayBePHP) {
 		return w, nil, nil
 	}
@@ -72,12 +73,16 @@ func (s *sheet) dottedKey(names []string, absent bool) ([]string, *Doubt) {
 			}
 		}
 	}
+	elsewhere := s.sectionShowing(withDots(names))
 	hasDottedRow := slices.ContainsFunc(s.rows, func(r row) bool { return r.kind == pairRow && strings.Contains(r.key, ".") })
 	switch {
 	case len(existing) == 1:
 		return existing[0], nil
 	case len(existing) > 1:
 		return existing[0], keyDoubt("the file has this key in several spellings", existing...)
+	case elsewhere > 0:
+		meant := []string{s.blocks[elsewhere].name, withDots(names)}
+		return all[0], keyDoubt("the whole key is a name in the section "+quote(meant[0]), meant, all[0])
 	case s.dialect == goINI: // its sections have dots, like [auth.github], and its names have none
 		return all[last-1], nil
 	case len(s.blocks) == 1 && s.dialect == plainINI && hasDottedRow:
@@ -108,18 +113,26 @@ func (s *sheet) isGlobal(b int) bool {
 	return !slices.ContainsFunc(s.blocks[:b+1], func(b block) bool { return isPHPScope(b.name) })
 }
 
+// phpExtensions are common extensions, all of whose settings begin with the extension's name and a dot.
+var phpExtensions = words("apc curl date intl mbstring mysqli mysqlnd opcache openssl phar redis session soap xdebug zlib")
+
 // phpKey returns the name of the PHP setting that a key means, after the section in which a new line belongs. The key may
 // begin with a section, as "Session.session.name" does, or not, as "date.timezone".
 func (s *sheet) phpKey(names []string, dotted bool) []string {
 	first, rest, whole := names[0], withDots(names[1:]), withDots(names)
-	candidates := []string{whole, rest, strings.ToLower(first) + "." + rest}
 	looksLikeSection := first != strings.ToLower(first) || strings.Contains(first, " ") || (len(names) > 2 && names[1] == first)
 	hasSection := len(names) > 1 && (!dotted || looksLikeSection)
-	switch {
+	candidates := []string{whole}
+	switch lacksPrefix := phpExtensions()[strings.ToLower(first)] && len(names) == 2 && !strings.Contains(rest, "."); {
+	case lacksPrefix && dotted && !hasSection:
+	case lacksPrefix && s.sectionShowing(rest) >= 0 && first != strings.ToLower(first):
+		candidates = []string{rest}
+	case lacksPrefix:
+		candidates = []string{strings.ToLower(first) + "." + rest}
 	case hasSection:
-		candidates[0], candidates[1] = rest, whole
-	case !slices.ContainsFunc(s.blocks, func(b block) bool { return b.name == first }):
-		candidates = candidates[:1]
+		candidates = []string{rest, whole}
+	case len(ini.matches(s, target{block: first, key: rest})) > 0:
+		candidates = append(candidates, rest)
 	}
 	for _, name := range candidates {
 		if b := s.sectionShowing(name); b >= 0 {
@@ -131,14 +144,14 @@ func (s *sheet) phpKey(names []string, dotted bool) []string {
 	case named >= 0 && s.isGlobal(named):
 		return []string{s.blocks[named].name, candidates[0]}
 	case hasSection && s.isGlobal(len(s.blocks)-1):
-		return []string{first, rest}
+		return []string{first, candidates[0]}
 	case len(s.blocks) > 1 && s.isGlobal(1):
 		return []string{s.blocks[1].name, candidates[0]}
 	}
 	return []string{"", candidates[0]}
 }
 
-// sectionShowing returns the global section of php.ini that sets the name, or else has it as a commented default, or -1.
+// sectionShowing returns the section that sets the name, or else has it as a commented default, or -1. It skips PHP's scopes.
 func (s *sheet) sectionShowing(name string) int {
 	found := -1
 	for _, r := range s.rows {

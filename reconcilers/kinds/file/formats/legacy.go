@@ -62,13 +62,13 @@ func (e Editor) isReadAsMeant(text []byte, applied, w Wish) bool {
 	switch {
 	case err != nil:
 		return true // the plan reports a text that cannot be read
-	case doubt != nil:
+	case doubt != nil, today.anySection: // the section that golem 1 has added may look like the right one
 		return false
 	case e.lines == nil:
 		return reflect.DeepEqual(today.Steps, w.Steps)
 	}
 	// Most entries have the same rules as then, and need no further reading of the text.
-	hasSameKey := reflect.DeepEqual(today.Steps, w.Steps) && !today.anySection && !IsNamed(w.File, ShellFragments)
+	hasSameKey := reflect.DeepEqual(today.Steps, w.Steps) && !IsNamed(w.File, ShellFragments)
 	mayAddUp := isAmong(w.Steps[len(w.Steps)-1].text(), grammarNamed(cmp.Or(w.Dialect, systemdINI.grammar().Name)).adds)
 	hasSameValue := !w.Member && !isContainer(w.Value) && !mayAddUp
 	if hasSameKey && hasSameValue && applied.Dialect == w.Dialect {

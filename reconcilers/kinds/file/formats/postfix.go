@@ -31,3 +31,11 @@ func readPostfix(raw string) string {
 	}
 	return strings.Join(parts, " ")
 }
+
+// postfixReference matches a dollar sign with the beginning of what may follow it: a second one, a name, or a name in brackets.
+var postfixReference = lazyRegexp(`\$(\$|\w|\{[^}]+\}|\([^)]+\))`)
+
+// hasStrayDollar reports whether a value has a "$" that begins no reference to a parameter. Postfix refuses such a value.
+func hasStrayDollar(value string) bool {
+	return strings.Contains(postfixReference().ReplaceAllString(value, ""), "$")
+}
