@@ -22,7 +22,7 @@ func (s *Server) WithFiles(texts map[string]string, dir string) (*Server, error)
 		return nil, fmt.Errorf("copy sshd's configuration: %w", err)
 	}
 	planned := &Server{host: s.host, root: s.root, answers: map[string]settingsOrError{}}
-	planned.candidate, planned.lines = fmt.Appendf(nil, "Include \"%s\"\n", main), s.readLines(Line{File: main}, 0)
+	planned.candidate, planned.lines = fmt.Appendf(nil, "Include \"%s\"\n", main), readLines(s.root, Line{File: main}, 0)
 	return planned, nil
 }
 
@@ -71,7 +71,7 @@ func (c *configCopier) filesOf(patterns []string) (all []string) {
 			isMatch, _ := path.Match(absolute(configDir, pattern), file) // a bad pattern matches nothing
 			return !isMatch || strings.HasPrefix(path.Base(file), ".")
 		})
-		all = append(all, slices.Compact(slices.Sorted(slices.Values(append(planned, c.server.glob(pattern)...))))...)
+		all = append(all, slices.Compact(slices.Sorted(slices.Values(append(planned, glob(c.server.root, pattern)...))))...)
 	}
 	return all
 }
