@@ -40,7 +40,7 @@ func (r *Refusal) problem() scrolls.PlacedProblem {
 // adviceSentence returns a harm's advice with a capital letter.
 func adviceSentence(h port.Harm) string {
 	if len(h.Cures) == 0 {
-		return port.Sentence(errors.New(h.Advice()))
+		return port.Sentence(errors.New(h.Where)) + strings.TrimPrefix(h.Advice(), h.Where)
 	}
 	return "Write" + strings.TrimPrefix(h.Advice(), "write")
 }
@@ -79,6 +79,7 @@ func refusalsIn(err error) (all []*Refusal) {
 func newRefusal(s *scrolls.Scroll, secrets *scrolls.Secrets, g *scrolls.Glyph, h port.Harm) *Refusal {
 	hide := func(text string) string { return validUTF8(secrets.Redact(text, g.Key)) }
 	h.Key, h.What, h.Left, h.Where, h.Cures = g.Key, hide(h.What), hide(h.Left), hide(h.Where), slices.Clone(h.Cures)
+	h.Exception = hide(h.Exception)
 	for i, cure := range h.Cures {
 		h.Cures[i] = hide(cure)
 	}

@@ -17,6 +17,8 @@ type Harm struct {
 	Cures []string
 	// Where says where a cure belongs. It defaults to "in this block". Without Cures, it is the whole advice.
 	Where string
+	// Exception is an entry of ignore_checks that also ends the refusal, or "".
+	Exception string
 	// Left is the sentence that golem status prints if an applied glyph has the harm already. With "", status does not report the harm.
 	Left string
 	// ComesWithRun is set for a command or an update that does the harm only when it runs. The plan then also refuses a run that the change of
@@ -32,15 +34,19 @@ const InModuleBlock = "in the module's block"
 
 // Advice returns the cures as a hint, each on its own lines.
 func (h Harm) Advice() string {
+	exception := ""
+	if h.Exception != "" {
+		exception = "\nOr, if that is meant, write this in a policy block:\n  ignore_checks = [" + scrolls.Quote(h.Exception) + "]"
+	}
 	if len(h.Cures) == 0 {
-		return h.Where
+		return h.Where + exception
 	}
 	which := "this"
 	if len(h.Cures) > 1 {
 		which = "one of these"
 	}
 	cures := strings.ReplaceAll("\n"+strings.Join(h.Cures, "\n"), "\n", "\n  ")
-	return "write " + which + " " + cmp.Or(h.Where, "in this block") + ":" + cures
+	return "write " + which + " " + cmp.Or(h.Where, "in this block") + ":" + cures + exception
 }
 
 // ShortAdvice returns the first cure as a hint of one line.

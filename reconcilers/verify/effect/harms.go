@@ -37,15 +37,14 @@ func (f *Forecast) refuse(found fault) {
 	if found.finding.Unit != "" {
 		subject = strings.TrimSuffix(found.finding.Unit, ".service")
 	}
-	exception := fmt.Sprintf("policy { ignore_checks = %s }", hclList([]string{"effect:" + subject}))
-	h := port.Harm{Key: found.key, What: found.harm, Cures: []string{found.cure.text, exception + " # in the scroll, to accept that"}}
-	switch {
+	h := port.Harm{Key: found.key, What: found.harm, Cures: []string{found.cure.text}, Exception: "effect:" + subject}
+	switch into := found.cure.into; {
 	case found.cure.text == "":
-		h.Cures, h.Where = []string{exception}, "in the scroll, only if that is meant"
-	case found.cure.into == "":
-		h.Cures[1], h.Where = exception+" # to accept that", "beside this block"
-	case found.cure.into != found.key:
-		h.Where = "in the block of " + string(found.cure.into)
+		h.Cures, h.Where = nil, "correct that, or take the block out"
+	case into == "":
+		h.Where = "beside this block"
+	case into != found.key:
+		h.Where = fmt.Sprintf("in the block %s %q", into.Kind(), into.Parts()[0])
 	}
 	f.harms = append(f.harms, h)
 }
