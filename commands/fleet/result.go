@@ -54,7 +54,12 @@ func (t *target) keepsChanges() bool {
 }
 
 // isComplete reports whether a run made all its changes, even if they broke a check.
-func (o *Outcome) isComplete() bool { return o != nil && (o.Code == exitOK || o.isOnlyWorse()) }
+func (o *Outcome) isComplete() bool { return o != nil && (o.Code == exitOK || o.isOnlyWorse() || o.isOnlyNotInEffect()) }
+
+// isOnlyNotInEffect reports whether a run made all its changes, and failed only because a service has not loaded one.
+func (o *Outcome) isOnlyNotInEffect() bool {
+	return o != nil && o.OnlyNotInEffect && o.Code == exitPartial && len(o.Faults) == 0
+}
 
 // wasSkipped reports whether the command was cancelled or stopped before it ran on the host.
 func (t *target) wasSkipped() bool {

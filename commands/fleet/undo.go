@@ -55,7 +55,8 @@ func (r *hostRunner) undoScroll(ctx context.Context, t *target) bool {
 		return false
 	}
 	t.isUndone = true
-	return scrollRunner{r.fleet}.rebootIfRequested(ctx, t, t.rollbackOutcome) && t.reboot.isHealthy() && !t.rollbackOutcome.isOnlyWorse()
+	isAsBefore := !t.rollbackOutcome.isOnlyWorse() && !t.rollbackOutcome.isOnlyNotInEffect()
+	return scrollRunner{r.fleet}.rebootIfRequested(ctx, t, t.rollbackOutcome) && t.reboot.isHealthy() && isAsBefore
 }
 
 func (r *hostRunner) runRollback(ctx context.Context, t *target) error {

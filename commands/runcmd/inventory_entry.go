@@ -58,7 +58,7 @@ func recordEntryAfterRun(env *command.Env, journal *state.Journal, g goal, repor
 		return nil
 	}
 	isDeliberate := report.Ran() || env.Global.Inventory == command.NoInventory
-	isWhole := !report.Partial() && report.Plan.LeftOut == nil
+	isWhole := (!report.Partial() || report.IsOnlyNotInEffect()) && report.Plan.LeftOut == nil
 	if g.inventoryEntry() == "" && !(isDeliberate && isWhole) {
 		return nil
 	}

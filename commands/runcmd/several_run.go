@@ -214,7 +214,7 @@ func (run *severalRun) finishStep(r *runner, err error) error {
 		return err
 	}
 	s.hasBegun, s.hasRevision = r.report.Ran(), r.hasRevision(err)
-	isWorseUndo := r.opts.isUndo() && r.report.IsOnlyWorse() // the undo of the next scroll may mend the check
+	isWorseUndo := r.opts.isUndo() && (r.report.IsOnlyWorse() || r.report.IsOnlyNotInEffect()) // the undo of the next scroll may mend that
 	if errors.Is(err, command.ExitPartial) && (r.report.IsOnlyBlocked() || isWorseUndo) {
 		s.code = command.ExitPartial
 		return nil

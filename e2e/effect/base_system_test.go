@@ -87,7 +87,7 @@ func testHostsOfCloudInit(_ *testing.T, m *machine.Machine) {
 func testIdleSettings(_ *testing.T, m *machine.Machine) {
 	const crontab = "/var/spool/cron/crontabs/daemon"
 	zone := func(name string) string {
-		return `link "/etc/localtime" { target = "/usr/share/zoneinfo/` + name + `" }`
+		return `link "/etc/localtime" { target = "/usr/share/zoneinfo/` + name + `" }` + "\n" + file("/etc/timezone", name+"\n")
 	}
 	m.Sh("mkdir -p /usr/share/zoneinfo/Europe; touch /usr/share/zoneinfo/Europe/Berlin")
 	both := line(crontab, "@yearly true") + "\n" + `hostname "web9" {}`
