@@ -76,7 +76,8 @@ func (o *observed) editHolds(kind *port.Kind, g *scrolls.Glyph) bool {
 // returns an explanation, or "".
 func (o *observed) misread(l state.Layer) string {
 	isAsLeft := o.current.Type == host.File && o.current.Hash == o.recorded.lastApplied.Hash
-	if l.Glyph.Kind != EntryKind.Name || !l.Changed || !isAsLeft || !formats.IsLegacy(l.Inverse) {
+	isOlderEntry := l.Glyph.Kind == EntryKind.Name && formats.IsLegacy(l.Inverse)
+	if !isOlderEntry || !l.Changed || !isAsLeft {
 		return ""
 	}
 	format := edit.FormatOf(l.Glyph.Attrs)

@@ -90,10 +90,10 @@ func checkWish(a scrolls.Attrs, args entryArguments) []scrolls.Problem {
 	case len(given) > 1:
 		problems.Add(given[1], "Entry has conflicting arguments", fmt.Sprintf("Both %s and %s are written. Keep one.", given[0], given[1]))
 	}
-	switch {
+	switch hasPlace := args.hasBefore || args.hasAfter; {
 	case args.hasBefore && args.hasAfter:
 		problems.Add("after", "Both before and after are set", "Both before and after say where the member is put. Keep one.")
-	case args.absent && args.hasMember && (args.hasBefore || args.hasAfter):
+	case args.absent && args.hasMember && hasPlace:
 		problems.Add("absent", "Entry has conflicting arguments", "before and after say where a new member is put; this one is removed.")
 	case args.hasBefore && !args.hasMember:
 		problems.Add("before", "before and after need a member", "before says where a new member of a list is put; this entry has none.")

@@ -76,7 +76,8 @@ func wordDoubt(p splitter, was, now string, w Wish) *Doubt {
 
 // formatDoubt doubts that a file is INI if only its name, *.cfg, says so.
 func (d *lineFormat) formatDoubt(s *sheet, t target, _ []byte, w Wish) *Doubt {
-	if d != ini || w.HasFormat || w.Dialect != "" || path.Ext(w.File) != ".cfg" {
+	isGuessed := d == ini && !w.HasFormat && w.Dialect == ""
+	if !isGuessed || path.Ext(w.File) != ".cfg" {
 		return nil
 	}
 	if IsNamed(w.File, ShellFragments) {
@@ -125,7 +126,8 @@ func (d *lineFormat) sectionDoubt(s *sheet, t target, _ []byte, _ Wish) *Doubt {
 // caseDoubt doubts a key or a section that an unknown program's INI text has in another letter case.
 func (d *lineFormat) caseDoubt(s *sheet, t target, _ []byte, w Wish) *Doubt {
 	isUnknown := d == ini && s.dialect == plainINI && w.Dialect == ""
-	if !isUnknown || t.which != nil || (!w.Absent && len(d.matches(s, t)) > 0) {
+	setsExactKey := !w.Absent && len(d.matches(s, t)) > 0
+	if !isUnknown || t.which != nil || setsExactKey {
 		return nil
 	}
 	doubtAt := func(offset int, section, key string) *Doubt {

@@ -148,7 +148,8 @@ func fieldsText(item any, fields map[string]any) string {
 // movedTOML adapts the receipt of a TOML edit whose item has moved, so that the key is now another.
 func movedTOML(receipt json.RawMessage, was, now []Step) json.RawMessage {
 	var m mark
-	if len(was) != len(now) || slices.Equal(namesOf(was), namesOf(now)) || json.Unmarshal(receipt, &m) != nil || len(m.Ops) == 0 {
+	hasMoved := len(was) == len(now) && !slices.Equal(namesOf(was), namesOf(now))
+	if !hasMoved || json.Unmarshal(receipt, &m) != nil || len(m.Ops) == 0 {
 		return receipt
 	}
 	moved := func(block string) string {

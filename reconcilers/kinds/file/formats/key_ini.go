@@ -120,7 +120,8 @@ var phpExtensions = words("apc curl date intl mbstring mysqli mysqlnd opcache op
 // begin with a section, as "Session.session.name" does, or not, as "date.timezone".
 func (s *sheet) phpKey(names []string, dotted bool) []string {
 	first, rest, whole := names[0], withDots(names[1:]), withDots(names)
-	looksLikeSection := first != strings.ToLower(first) || strings.Contains(first, " ") || (len(names) > 2 && names[1] == first)
+	isRepeated := len(names) > 2 && names[1] == first
+	looksLikeSection := first != strings.ToLower(first) || strings.Contains(first, " ") || isRepeated
 	hasSection := len(names) > 1 && (!dotted || looksLikeSection)
 	candidates := []string{whole}
 	switch lacksPrefix := phpExtensions()[strings.ToLower(first)] && len(names) == 2 && !strings.Contains(rest, "."); {

@@ -16,7 +16,8 @@ import (
 func (e Editor) Misapplied(text []byte, applied, meant Wish, receipt json.RawMessage) *Doubt {
 	meant.Spelled = ""
 	_, isTruth := meant.Value.(bool)
-	if meant.Word == "" && (e.lines == nil || !isTruth) && e.isReadAsMeant(text, applied, meant) {
+	hasOwnSpelling := meant.Word != "" || (e.lines != nil && isTruth)
+	if !hasOwnSpelling && e.isReadAsMeant(text, applied, meant) {
 		return nil
 	}
 	if !e.Holds(text, applied) {
@@ -86,7 +87,8 @@ func (e Editor) takesWrittenTruth(text []byte, today, meant Wish) bool {
 // certainDoubt returns the doubt about an edit if golem knows the file's program, and so is sure of the harm.
 func (e Editor) certainDoubt(text, out []byte, w Wish) *Doubt {
 	isKnown := w.Dialect == pamEnv.grammar().Name || (w.Member && w.Dialect != "")
-	if isKnown || (IsNamed(w.File, ShellFragments) && e.lines == ini && bytes.Contains(out, []byte(" = "))) {
+	breaksShell := IsNamed(w.File, ShellFragments) && e.lines == ini && bytes.Contains(out, []byte(" = "))
+	if isKnown || breaksShell {
 		return e.doubtOf(text, out, w)
 	}
 	return nil

@@ -95,7 +95,8 @@ func refersTo(raw, name string) bool {
 // addedTo returns the earlier rows to which the key's last row adds, if w's value is to replace them all.
 func (d *lineFormat) addedTo(s *sheet, t target, w Wish, found []int) []int {
 	resets := d.voids != nil && w.Value == ""
-	if !w.replacesAll || d == env || len(found) < 2 || resets {
+	hasSeveralLines := d != env && len(found) > 1
+	if !w.replacesAll || !hasSeveralLines || resets {
 		return nil
 	}
 	rows := d.effective(s, t, w, found)

@@ -54,7 +54,8 @@ func fitsPAM(text string) bool { return !strings.ContainsAny(text, "#\n") }
 // pam_env reads alike, or else one for pam_env alone.
 func spellPAM(text string, ways []string) string {
 	for _, raw := range ways {
-		if shell, ok := readEnv(raw); !fitsPAM(text) || (ok && shell == text && readPAM(raw) == text) {
+		shell, ok := readEnv(raw)
+		if bothAgree := ok && shell == text && readPAM(raw) == text; bothAgree || !fitsPAM(text) {
 			return raw
 		}
 	}

@@ -36,10 +36,12 @@ func (d *lineFormat) wordRowOf(s *sheet, r row, w Wish) wordRow {
 	if v.text, v.isDecoded = d.decode(s, raw); !v.isDecoded {
 		v.text = raw
 		isQuoted := len(raw) > 1 && has(`"'`, raw[0]) && raw[len(raw)-1] == raw[0]
-		if isQuoted && (d == env || g.isQuoted(raw) || known == ",") {
+		quotesWholeValue := d == env || g.isQuoted(raw) || known == ","
+		if isQuoted && quotesWholeValue {
 			v.open, v.text, v.close = raw[:1], raw[1:len(raw)-1], raw[:1]
 		}
-		if d == keyword && known == "," && v.text != "" && has("+^-", v.text[0]) { // ssh combines such a list with its default
+		isAlgorithmList := d == keyword && known == ","
+		if isAlgorithmList && v.text != "" && has("+^-", v.text[0]) { // ssh combines such a list with its default
 			v.open, v.text = v.open+v.text[:1], v.text[1:]
 		}
 	}

@@ -80,7 +80,8 @@ func isColonList(text string) bool {
 	parts := strings.Split(text, ":")
 	arePaths := !slices.ContainsFunc(parts, func(part string) bool { return part == "" || !has("/.~$", part[0]) })
 	isAddress := strings.Contains(text, "://") || strings.Trim(text, "0123456789abcdefABCDEF:./[]") == ""
-	return len(parts) > 1 && (arePaths || (len(parts) > 2 && !isAddress))
+	areNames := len(parts) > 2 && !isAddress
+	return len(parts) > 1 && (arePaths || areNames)
 }
 
 // masked returns text with blanks in place of its comments, and of each backslash that continues a line.
@@ -97,7 +98,8 @@ func (p splitter) masked(text string) string {
 		}
 		for i := range len(content) {
 			startsLine := n > 0 && has(p.comments, content[i]) && strings.TrimSpace(content[:i]) == ""
-			if startsLine || (i > 0 && has(p.behind, content[i]) && isBlank(content[i-1])) {
+			followsWord := i > 0 && has(p.behind, content[i]) && isBlank(content[i-1])
+			if startsLine || followsWord {
 				end = i
 				break
 			}
