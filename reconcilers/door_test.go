@@ -24,6 +24,8 @@ var pastTheDoor = []struct{ where, names, why string }{
 
 	{"kit/fetch adopt/scan_shipped.go kinds/container/create.go kinds/archive/enact.go kinds/database/purge.go kinds/database/mariadb_floats.go kinds/apt system/aptget", scratchCalls, "golem's scratch files"},
 	{"kinds/dnf/enact.go system/libdnf system/rpm/reasons.go", "os.RemoveAll os.Create", "scratch copies of RPMs and of dnf's history"},
+	{"system/sshd/planned.go verify/lockout/closing.go", "os.WriteFile os.RemoveAll", "a private copy of sshd's planned files, for sshd -T to read"},
+	{"kinds/mount/file_bind.go", "host.Remove NoKeeper", "the empty file that golem has made as a mount point"},
 	{"kinds/compose/stage.go", scratchCalls, "a private copy of files, for compose to read"},
 	{"system/confine", "os.RemoveAll os.WriteFile", "scripts in golem's scratch directory, and a file in a private, empty /run"},
 	{"kinds/git/commits.go", "os.RemoveAll", "the temporary objects from which a plan lists commits"},

@@ -47,6 +47,8 @@ var pastTheHost = map[string]string{
 	"port/store.go":             "it stores a source file for a change",
 	"kit/programs/programs.go":  "it looks for the programs that a change needs",
 	"kit/programs/sources.go":   "it looks for the programs that a change needs",
+	"system/facts/facts.go":     "the facts are needed only to test a change of golem.hcl",
+	"system/facts/data.go":      "no kind reads a data block",
 	"kinds/service/schedule.go": "it reads what another program wrote for golem",
 }
 

@@ -253,7 +253,7 @@ func (l *leafWish) glyphText(leaf, thing string) string {
 		kind, label = "service", leaf+"-u"
 		add("state = %q\nenabled = %v", map[string]string{"1": "running", "2": "stopped"}[v], second != (leaf > "l2"))
 		if l.trigger != "" {
-			add("%s = [\"file:/%s/f\"]", l.trigger, leaf)
+			add("%s = [\"/%s/f\"]", l.trigger, leaf) // a path, since golem refuses a key that no block has
 		}
 	case "a":
 		kind, label = "apt", leaf+"-a"

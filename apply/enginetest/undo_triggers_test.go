@@ -135,8 +135,8 @@ var undosOfARun = map[string]func(h *loadingHost, s *scrolls.Scroll) string{
 	"golem rollback": func(h *loadingHost, s *scrolls.Scroll) string {
 		h.MustApply(h.t, s)
 		r := h.rollBack()
-		if r.Partial() {
-			h.t.Fatal(applytest.Failures(r))
+		if len(applytest.Failures(r)) > 0 || r.Partial() != (len(r.NotInEffect) > 0) {
+			h.t.Fatal(applytest.ReportText(h.t, r))
 		}
 		return applytest.PlanText(h.t, r.Plan) + applytest.ReportText(h.t, r)
 	},

@@ -28,10 +28,14 @@ func TestACopiedDirectoryThatBecomesLessReadableGetsAWarning(t *testing.T) {
 	})
 }
 
-func TestAProgramWithWindowsLineEndingsGetsAWarningInThePlan(t *testing.T) {
+func TestAProgramWithWindowsLineEndingsIsRefused(t *testing.T) {
 	withCopiedSite(t, func(t *testing.T, s *copiedSite) {
 		s.Must(os.WriteFile(s.source+"run", []byte("#!/bin/sh\r\n"), 0o755))
-		harness.SaysAll(t, s.deploy(), "main.hcl:2", `public/run" ends in a carriage return`)
+		code := map[bool]int{true: 3, false: 1}[strings.HasSuffix(t.Name(), "/on")] // a rollout leaves the host out
+		harness.SaysAll(t, s.golem(code, "apply", "--auto-approve", s.scroll), "main.hcl line 2", `public/run" ends in a carriage return`)
+		if _, err := os.Lstat(s.dest); err == nil {
+			t.Error("the directory was copied")
+		}
 	})
 }
 

@@ -36,9 +36,10 @@ type settingsTree struct {
 	// bases are the directories in which a relative name begins, besides that of the including file.
 	bases []string
 
-	files map[string]bool // with the targets of links
-	globs []string        // match also the files that do not exist yet
-	texts []string
+	files    map[string]bool // with the targets of links, and the named files that do not exist yet
+	globs    []string
+	followed map[string]bool
+	texts    []string
 }
 
 // settingsOf returns the files that a service loads: those of its command line and of its row, and all that they include.
@@ -46,7 +47,7 @@ func (x *readerIndex) settingsOf(s *service) *settingsTree {
 	if tree := x.trees[s.ID]; tree != nil {
 		return tree
 	}
-	tree := &settingsTree{root: rootfs.Root(x.host.Root), server: knownServerOf(s.ID), files: map[string]bool{}}
+	tree := &settingsTree{root: rootfs.Root(x.host.Root), server: knownServerOf(s.ID), files: map[string]bool{}, followed: map[string]bool{}}
 	mains := tree.server.settingsOf(s.ID)
 	if len(mains) > 0 {
 		tree.bases = []string{path.Dir(mains[0]), topOf(mains[0])}
@@ -54,7 +55,7 @@ func (x *readerIndex) settingsOf(s *service) *settingsTree {
 	if tree.server.name == "named" {
 		tree.bases = zoneDirs
 	}
-	tree.globs = slices.Clone(mains)
+	tree.add(mains...)
 	for _, glob := range slices.Concat(mains, s.arguments) {
 		for _, file := range tree.root.Glob(glob) {
 			if s.mayRead(file) {
@@ -68,11 +69,11 @@ func (x *readerIndex) settingsOf(s *service) *settingsTree {
 
 // follow adds a file, and the files that its lines include or load.
 func (t *settingsTree) follow(file string) {
-	if t.files[file] || len(t.files) > maxSettingsFiles {
+	if t.followed[file] || len(t.followed) > maxSettingsFiles {
 		return
 	}
 	text := t.root.Head(file, maxFileBytes)
-	t.files[file], t.files[t.root.Real(file)] = true, true
+	t.followed[file], t.files[file], t.files[t.root.Real(file)] = true, true, true
 	if text == "" {
 		return
 	}
@@ -80,7 +81,7 @@ func (t *settingsTree) follow(file string) {
 	for line := range strings.Lines(text) {
 		line, _, _ = strings.Cut(line, "#")
 		if t.server.loads != nil && t.server.loads().MatchString(line) {
-			t.globs = append(t.globs, t.pathsIn(line, file)...)
+			t.add(t.pathsIn(line, file)...)
 		}
 		if include := includeLine().FindStringSubmatch(line); include != nil {
 			for _, glob := range t.pathsIn(include[1], file) {
@@ -95,12 +96,20 @@ func (t *settingsTree) include(glob string) {
 	if !port.IsPattern(glob) && t.root.List(glob) != nil {
 		glob += "/*.c[on]*f" // .conf and .cnf
 	}
-	existing := t.root.Glob(glob)
-	if port.IsPattern(glob) || len(existing) == 0 {
-		t.globs = appendNew(t.globs, glob)
-	}
-	for _, file := range existing {
+	t.add(glob)
+	for _, file := range t.root.Glob(glob) {
 		t.follow(file)
+	}
+}
+
+// add records paths and globs that the service loads.
+func (t *settingsTree) add(paths ...string) {
+	for _, p := range paths {
+		if port.IsPattern(p) {
+			t.globs = appendNew(t.globs, p)
+		} else {
+			t.files[p] = true
+		}
 	}
 }
 
@@ -134,8 +143,12 @@ func (t *settingsTree) rulesOut(file string) bool {
 }
 
 func namesOutsideComments(text, file string) bool {
+	name := "/" + path.Base(file)
+	if !strings.Contains(text, name) {
+		return false
+	}
 	for line := range strings.Lines(text) {
-		if line, _, _ = strings.Cut(line, "#"); strings.Contains(line, "/"+path.Base(file)) {
+		if line, _, _ = strings.Cut(line, "#"); strings.Contains(line, name) {
 			return true
 		}
 	}

@@ -44,6 +44,8 @@ func TestOnlyTheFilesThatAServerIncludesAreCertain(t *testing.T) {
 		"/etc/nginx/nginx.conf":            "include /etc/nginx/sites-enabled/*;\n# include /etc/nginx/old/*;\nauth_basic_user_file /etc/nginx/users;\n",
 		"/etc/nginx/sites-enabled/a":       "-> ../sites-available/a",
 		"/etc/nginx/sites-available/a":     "include snippets/used.conf; # include snippets/unused.conf;\ninclude /etc/nginx/sites-enabled/a;\n",
+		"/etc/nginx/sites-enabled/app":     "-> ../../../srv/app/site.conf",
+		"/srv/app/site.conf":               "server {}\n",
 		"/etc/apache2/apache2.conf":        "IncludeOptional conf-enabled/*.conf\nInclude ports.conf\n",
 		"/etc/bind/named.conf":             `include "/etc/bind/named.conf.local";`,
 		"/etc/bind/named.conf.local":       `zone "a" { file "db.a"; }; zone "b" { file "/etc/bind/db.b"; };`,
@@ -56,7 +58,7 @@ func TestOnlyTheFilesThatAServerIncludesAreCertain(t *testing.T) {
 	})
 	index := newReaderIndex(h, activeUnits(h, "*.service"))
 	for want, files := range map[string]string{
-		"reload nginx":    "/etc/nginx/nginx.conf /etc/nginx/sites-enabled/new /etc/nginx/sites-available/a /etc/nginx/snippets/used.conf",
+		"reload nginx":    "/etc/nginx/nginx.conf /etc/nginx/sites-enabled/new /etc/nginx/sites-available/a /etc/nginx/snippets/used.conf /srv/app/site.conf",
 		"reload? nginx":   "/etc/nginx/users",
 		"reload apache2":  "/etc/apache2/conf-enabled/a.conf /etc/apache2/ports.conf",
 		"reload named":    "/var/cache/bind/db.a /etc/bind/db.b",

@@ -1,6 +1,7 @@
 package effect
 
 import (
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -14,7 +15,7 @@ import (
 	"golem/state"
 )
 
-// A change is a file in /etc, a file of a subsystem, or a certificate, that a run writes or removes.
+// A change is a file that a run writes or removes, and that a service may read; see mayBeRead.
 type change struct {
 	path      string
 	key       scrolls.Key
@@ -93,7 +94,8 @@ func isSettingsTurn(t *port.Turn) bool {
 // mayBeRead reports whether golem looks for the services that read a file.
 func mayBeRead(file string) bool {
 	isAuthority := host.Beneath(file, caDir) && subsystemOf(file) != nil
-	return host.Beneath(file, "/etc") || isAuthority || isCertificate(file) || isZoneFile(file)
+	mayBeIncluded := path.Ext(file) == ".conf" || isZoneFile(file)
+	return host.Beneath(file, "/etc") || isAuthority || isCertificate(file) || mayBeIncluded
 }
 
 // changedKey picks the glyph to name in a warning about t. It prefers a changed glyph that stays declared.
