@@ -66,7 +66,7 @@ func (r *Report) isClean() bool {
 func (r *Report) unitReports() []UnitReport {
 	list := []UnitReport{}
 	for _, u := range r.Plan.EffectsWith(r.substitutes, r.isEffectApplied) {
-		text := cmp.Or(u.Done, pastTense[u.Do]+": "+u.Reason)
+		text := cmp.Or(u.Done, pastTense[u.Do]+": "+strings.ReplaceAll(u.Reason, "; "+port.IfRunning, ""))
 		list = append(list, UnitReport{Unit: u.Unit, Key: string(u.Key), Do: u.Do, Text: text})
 	}
 	texts := map[scrolls.Key]string{}

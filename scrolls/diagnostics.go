@@ -35,8 +35,8 @@ func (d *Diagnostics) Error() string {
 // maxDiagnostics limits the diagnostics that Write prints, since one wrong variable can cause thousands.
 const maxDiagnostics = 100
 
-// cureLines matches the indented lines of HCL that end a detail. A break would make them invalid.
-var cureLines = pattern.Of(`:(\n  .*)+\z`)
+// cureLines matches the indented lines of HCL in a detail. A break would make them invalid.
+var cureLines = pattern.Of(`:(\n  .*)+`)
 
 // unbrokenSpace stands for a space while a detail is wrapped. No printable text has it.
 const unbrokenSpace = "\x00"

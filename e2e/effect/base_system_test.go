@@ -156,6 +156,11 @@ cp 0.crt /usr/local/share/ca-certificates/`)
 	} {
 		f.waits(m)
 	}
+	const rule = "d /run/later 0755 root root\n"
+	declare(m, "", `command "other" { run = ["true"] }`, file("/etc/tmpfiles.d/later.conf", rule))
+	refused(m, "systemd-tmpfiles --create")
+	declare(m, "", `directory "/run/later" {}`, file("/etc/tmpfiles.d/later.conf", rule))
+	apply(m, 0).warns()
 }
 
 func testSysctlValues(_ *testing.T, m *machine.Machine) {

@@ -245,7 +245,7 @@ func testAdvice(_ *testing.T, m *machine.Machine) {
 	m.Must("systemctl", "start", "door.socket")
 	declare(m, noWatch, file(handled, "# 1"), file(foreign, "# 1"), block,
 		fmt.Sprintf("command \"load\" {\n run = [\"true\", \"reload\"]\n triggered_by = [\"file:%s\"]\n}", handled),
-		file("/etc/systemd/system/handled.service.d/a.conf", "# why\n[Unit]\nAfter=network.target\n"),
+		file("/etc/systemd/system/handled.service.d/a.conf", "# why\n[Unit]\nAfter=network.target\n[Service]\nRestart=always\n"),
 		file("/etc/systemd/system/door.socket.d/a.conf", "[Socket]\nListenStream=\nListenStream=7002\n"))
 	apply(m, 3).warns("until restarted")
 }

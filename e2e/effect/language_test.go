@@ -48,4 +48,11 @@ pg_createcluster --locale=%[1]s.%[2]s %[3]s main -- --no-sync; systemctl start %
 	if got := m.SQL("postgresql", "postgres", "SHOW work_mem"); got != "8MB" {
 		t.Errorf("work_mem is %s", got)
 	}
+
+	// The reload has taken a part of the file, so its undo needs a reload, too.
+	m.Destroy()
+	if got := m.SQL("postgresql", "postgres", "SHOW work_mem"); got != "4MB" {
+		t.Errorf("after the destroy, work_mem is %s", got)
+	}
+	status(m).warns()
 }

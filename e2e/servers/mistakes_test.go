@@ -111,6 +111,8 @@ func (h serverHost) applyGoodChange() (o outcome, trigger string) {
 	if h.servesWithin(3 * time.Second) {
 		h.T.Fatal("the client succeeds before the change")
 	}
+	h.Declare(h.glyphsWith(h.edited(h.before)+"# only a comment\n", ""))
+	h.Plan()
 	h.Declare(h.glyphsWith(h.text, ""))
 	if o = h.planAndApplyScroll(); o.code == 1 {
 		h.Holds(h.file, h.edited(h.before))

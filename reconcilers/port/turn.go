@@ -305,6 +305,9 @@ type UnitEffect struct {
 	Along []string `json:"Along"`
 }
 
+// IfRunning is the part of a UnitEffect's Reason that holds only before the run.
+const IfRunning = "if it is running then"
+
 // UnitVerbs are the values of UnitEffect.Do, highest precedence first.
 var UnitVerbs = []string{"stop", "restart", "start", "reload", "restore", "forget"}
 

@@ -48,7 +48,7 @@ func foretell(ctx context.Context, w *port.World, g *scrolls.Glyph, resource, ac
 	case leaves(w, g):
 		return nil, nil
 	case u == nil || !u.Known():
-		effect.Reason = "if it is running then"
+		effect.Reason = port.IfRunning
 		return effect, nil
 	case u.Active == "failed" && argumentsOf(g.Attrs).state == "running":
 		effect.Do, effect.Reason = "restart", "it failed"

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"golem/internal/pattern"
 	"golem/reconcilers/host"
+	"golem/reconcilers/host/replace"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/triggers"
 	"golem/reconcilers/system/systemd"
@@ -53,7 +55,7 @@ func NewForecast(w *port.World, stored string, run Run) *Forecast {
 	return &Forecast{
 		timeline: timeline{
 			host: w.Host, blobs: w.Blobs, ignoreFor: run.Ignored, lineage: run.Lineage,
-			needsNoRestart: map[string]bool{}, startOnly: map[string]string{}, sysctlBefore: map[string]string{},
+			needsNoRestart: map[string]bool{}, onlyComments: map[string]bool{}, startOnly: map[string]string{}, sysctlBefore: map[string]string{},
 		},
 		stored: stored, earlier: decodePending(w, stored), Run: run,
 	}
@@ -98,12 +100,19 @@ func (f *Forecast) compareVersions(t *port.Turn) {
 	}
 	file, r := t.Resource, t.Replacement
 	if host.HoldsUnits(file) {
-		wasHarmless, isRepeated := f.needsNoRestart[file]
-		f.needsNoRestart[file] = (wasHarmless || !isRepeated) && keepsProcessSettings(f.host, file, r.From, r.To)
+		recordHarmless(f.needsNoRestart, file, differOnlyIn(managerSetting(), f.host, r))
+	} else if slices.ContainsFunc(knownServers, func(s knownServer) bool { return s.hasInDir(file) }) {
+		recordHarmless(f.onlyComments, file, differOnlyIn(comment(), f.host, r))
 	}
 	if setting := changedStartOnly(f.host, file, r.From, r.To); setting != "" {
 		f.startOnly[file] = setting
 	}
+}
+
+// recordHarmless records whether all changes of a file so far are harmless.
+func recordHarmless(byFile map[string]bool, file string, isHarmless bool) {
+	wasHarmless, isRepeated := byFile[file]
+	byFile[file] = (wasHarmless || !isRepeated) && isHarmless
 }
 
 // AddTrigger records a reload, restart or command that a change will trigger. effect is nil for a command.
@@ -185,13 +194,14 @@ func (l *timeline) failsRun(w *port.World, p Pending) bool {
 }
 
 // managerSetting matches the lines of a unit file that concern only systemd, and not the running process.
-var managerSetting = pattern.Of(`(?m)^(\s*#.*\n)*\s*(\[\w+\]|(Wants|Requires|After|Before|PartOf|BindsTo|Conflicts|OnFailure|` +
-	`WantedBy|RequiredBy|ExecStartPost|ExecReload|ExecStop|ExecStopPost)\s*=.*)$`)
+var managerSetting = pattern.Of(`(?m)^(\s*#.*\n)*\s*(\[\w+\]|(Description|Documentation|Wants|Requires|After|Before|PartOf|BindsTo|Conflicts|` +
+	`On(Failure|Success)|WantedBy|RequiredBy|(Condition|Assert|StartLimit|Restart|Timeout)\w*|SuccessExitStatus|Kill(Mode|Signal)|` +
+	`Memory(Max|High|Low|Min|Limit)|CPU(Quota|Weight)|TasksMax|Exec(Condition|StartPre|StartPost|Reload|Stop|StopPost))\s*=.*)$`)
 
-// keepsProcessSettings reports whether two versions of a unit file differ only in settings that need no restart.
-func keepsProcessSettings(h *host.Host, file string, from, to host.Node) bool {
-	settings := func(text string) []string { return strings.Fields(managerSetting().ReplaceAllString(text, "")) }
-	before, knowsBefore := contentOf(h, file, from)
-	after, knowsAfter := contentOf(h, file, to)
+// differOnlyIn reports whether the two versions of a file differ only in blanks, and in the lines that a pattern matches.
+func differOnlyIn(lines *regexp.Regexp, h *host.Host, r *replace.Replacement) bool {
+	settings := func(text string) []string { return strings.Fields(lines.ReplaceAllString(text, "")) }
+	before, knowsBefore := contentOf(h, r.Path, r.From)
+	after, knowsAfter := contentOf(h, r.Path, r.To)
 	return knowsBefore && knowsAfter && slices.Equal(settings(before), settings(after))
 }

@@ -69,9 +69,8 @@ func (f *Forecast) refuseUnloaded(w *port.World, pending []Pending) {
 func (f *Forecast) staysUnloaded(w *port.World, p Pending) bool {
 	hasTrigger := f.hasUnitTrigger(p) || f.hasCommandTrigger(p) || p.hasAppliedTrigger(w, f.lineage)
 	isByCommand := p.change.to == ""
-	mayGainPaths := f.mayGainFiles && host.Beneath(p.Path, "/etc/tmpfiles.d")
-	isOpen := hasTrigger || isByCommand || mayGainPaths
-	return p.isCertain() && !isOpen && !slices.ContainsFunc(f.commands, p.mayBeLoadedBy)
+	mayBeLoaded := hasTrigger || isByCommand
+	return p.isCertain() && !mayBeLoaded && !slices.ContainsFunc(f.commands, p.mayBeLoadedBy)
 }
 
 // mayBeLoadedBy reports whether a command runs after the file's change, and looks like a reload or names the service.

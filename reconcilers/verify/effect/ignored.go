@@ -124,14 +124,14 @@ func whyIgnored(h *host.Host, file string, n host.Node) mistake {
 
 // contentOf returns the text of a small file that exists or is planned. An absent file has the empty text.
 func contentOf(h *host.Host, file string, n host.Node) (text string, isKnown bool) {
-	if n.Type != host.File || n.Size > host.InlineSize {
+	if n.Type != host.File || n.Size > maxFileBytes {
 		return "", n.Type == host.Absent
 	}
 	data := n.Data
 	if data == nil && n.Local != "" {
 		data, _ = os.ReadFile(n.Local) // the hash below detects a failure
 	} else if data == nil {
-		data = []byte(rootfs.Root(h.Root).Head(file, host.InlineSize))
+		data = []byte(rootfs.Root(h.Root).Head(file, maxFileBytes))
 	}
 	if host.FileNode(data).Hash != n.Hash {
 		return "", false

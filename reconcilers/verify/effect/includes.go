@@ -17,7 +17,7 @@ import (
 var (
 	// includeLine captures the arguments of a line that includes more settings, in the syntax of most servers.
 	includeLine = pattern.Of(`(?i)^\s*[!$@%]?(?:include(?:_dir|dir|optional|config|_try|_if_exists|-toplevel)?|import|conf-?(?:dir|file)|files)` +
-		`(?:\(\s*file\s*=|[\s=:]+)([^;#]*)`)
+		`(?:\(\s*file\s*=|[\s=:]+)(.*)`)
 	// unusedName matches the names that editors, packages and people give to copies that no server is meant to read.
 	unusedName = pattern.Of(`(^|/)(\.|README)[^/]*$|(~|\.(md|bak|old|orig|off|disabled|example|sample|swp|(dpkg|ucf)-\w+|rpm(new|save)))$`)
 	// clientSettings matches the files that a server includes, but whose groups are for its clients.
@@ -83,12 +83,23 @@ func (t *settingsTree) follow(file string) {
 		if t.server.loads != nil && t.server.loads().MatchString(line) {
 			t.add(t.pathsIn(line, file)...)
 		}
-		if include := includeLine().FindStringSubmatch(line); include != nil {
-			for _, glob := range t.pathsIn(include[1], file) {
-				t.include(glob)
-			}
+		for _, glob := range t.pathsIn(includesIn(line), file) {
+			t.include(glob)
 		}
 	}
+}
+
+// includesIn returns the arguments of the includes in a line, which may have several statements, as in nginx.
+func includesIn(line string) (arguments string) {
+	if isComment := strings.HasPrefix(strings.TrimSpace(line), ";"); isComment {
+		return ""
+	}
+	for statement := range strings.FieldsFuncSeq(line, func(r rune) bool { return strings.ContainsRune(";{}", r) }) {
+		if include := includeLine().FindStringSubmatch(statement); include != nil {
+			arguments += include[1] + " "
+		}
+	}
+	return arguments
 }
 
 // include follows the files of a glob, or of a directory.

@@ -43,7 +43,7 @@ func TestOnlyTheFilesThatAServerIncludesAreCertain(t *testing.T) {
 	h := serversAt(t, "nginx apache2 named mariadb dnsmasq shop rsyslog ntpd", map[string]string{
 		"/etc/nginx/nginx.conf":            "include /etc/nginx/sites-enabled/*;\n# include /etc/nginx/old/*;\nauth_basic_user_file /etc/nginx/users;\n",
 		"/etc/nginx/sites-enabled/a":       "-> ../sites-available/a",
-		"/etc/nginx/sites-available/a":     "include snippets/used.conf; # include snippets/unused.conf;\ninclude /etc/nginx/sites-enabled/a;\n",
+		"/etc/nginx/sites-available/a":     "server { listen 80; include snippets/used.conf; } # include snippets/unused.conf;\ninclude /etc/nginx/sites-enabled/a;\n",
 		"/etc/nginx/sites-enabled/app":     "-> ../../../srv/app/site.conf",
 		"/srv/app/site.conf":               "server {}\n",
 		"/etc/apache2/apache2.conf":        "IncludeOptional conf-enabled/*.conf\nInclude ports.conf\n",
@@ -53,8 +53,8 @@ func TestOnlyTheFilesThatAServerIncludesAreCertain(t *testing.T) {
 		"/etc/mysql/conf.d/mysql.cnf":      "[mysql]\n",
 		"/etc/dnsmasq.conf":                "# nothing\n",
 		"/etc/rsyslog.conf":                `include(file="/etc/rsyslog.d/*.conf")`,
-		"/etc/shop/main.ini":               "include = extra.ini\n",
-		"/lib/systemd/system/shop.service": "ExecStart=/bin/shop /etc/shop/main.ini\n",
+		"/etc/shop/main.ini":               "include = extra.ini\n;include = other.ini\n",
+		"/lib/systemd/system/shop.service": "ExecStart=/bin/shop /etc/shop/main.ini\nEnvironmentFile=/opt/shop/.env\n",
 	})
 	index := newReaderIndex(h, activeUnits(h, "*.service"))
 	for want, files := range map[string]string{
@@ -66,6 +66,7 @@ func TestOnlyTheFilesThatAServerIncludesAreCertain(t *testing.T) {
 		"restart dnsmasq": "/etc/dnsmasq.d/office",
 		"restart rsyslog": "/etc/rsyslog.d/app.conf",
 		"reload shop":     "/etc/shop/extra.ini",
+		"restart shop":    "/opt/shop/.env",
 		"reload? shop":    "/etc/shop/other.ini",
 		"reload ntpd":     "/etc/ntpd.conf",
 		"": "/etc/nginx/old/z /etc/nginx/snippets/unused.conf /etc/nginx/sites-available/b /etc/nginx/notes.txt /etc/apache2/conf-enabled/a.txt " +
@@ -74,6 +75,9 @@ func TestOnlyTheFilesThatAServerIncludesAreCertain(t *testing.T) {
 		for file := range strings.FieldsSeq(files) {
 			got := ""
 			for _, r := range index.readersOf(file) {
+				if !mayBeRead(file) {
+					t.Errorf("golem would not ask who reads %s", file)
+				}
 				got += r.needs + map[bool]string{true: " ", false: "? "}[r.isCertain] + strings.TrimSuffix(r.ID, ".service")
 			}
 			if got != want {

@@ -66,7 +66,7 @@ func (f *Forecast) Monitor(ctx context.Context, w *port.World, ignore []string, 
 	m := &Monitor{
 		timeline: timeline{
 			host: w.Host, isRun: true, ignore: slices.Concat(ignore, f.ignore), needsNoRestart: f.needsNoRestart, index: f.index,
-			lineage: f.lineage, ignoreFor: f.ignoreFor, writtenTriggers: f.writtenTriggers, isRollback: f.IsRollback, omitted: f.omitted, sysctlBefore: f.sysctlBefore, startOnly: f.startOnly,
+			lineage: f.lineage, ignoreFor: f.ignoreFor, writtenTriggers: f.writtenTriggers, isRollback: f.IsRollback, omitted: f.omitted, sysctlBefore: f.sysctlBefore, startOnly: f.startOnly, onlyComments: f.onlyComments,
 		},
 		forecast: f, world: w, root: rootfs.Root(w.Host.Root), failsLeaves: failsLeaves, began: monotonicNow(),
 		earlier: f.verifiedEarlier(ctx, w), firstLogSizes: map[string]int64{}, suspended: map[string]leafState{},

@@ -19,6 +19,7 @@ import (
 	"golem/reconcilers/port/triggers"
 	"golem/reconcilers/system/systemd"
 	"golem/scrolls"
+	"golem/state"
 )
 
 // A Pending is a changed file that a running service has not loaded. The journal stores a list of them.
@@ -131,7 +132,14 @@ func (p Pending) hasAppliedTrigger(w *port.World, except string) bool {
 }
 
 // scroll returns the name of the scroll under which golem status lists p, or "".
-func (p Pending) scroll(w *port.World) string { return cmp.Or(scrollOf(w, p.Path), p.RemovedFrom) }
+func (p Pending) scroll(w *port.World) string {
+	for _, layer := range cmp.Or(w.Record(port.PathSort, p.Path), &state.Record{}).Layers {
+		if layer.Key == p.Key {
+			return layer.Lineage
+		}
+	}
+	return cmp.Or(p.RemovedFrom, scrollOf(w, p.Path))
+}
 
 // scrollOf returns the name of a scroll that declares a path, or "".
 func scrollOf(w *port.World, file string) string {
@@ -227,5 +235,6 @@ func (p Pending) isMoot(w *port.World) bool {
 		return false
 	}
 	now, err := w.Host.Observe(w.Dirs, p.Path, 0)
-	return err == nil && (version(now) == p.Loaded || now.Type == host.Dir)
+	isAsLoaded := version(now) == p.Loaded && p.Objection == "" // a server that objects has loaded the other settings
+	return err == nil && (isAsLoaded || now.Type == host.Dir)
 }

@@ -138,6 +138,9 @@ var versionNumber = pattern.Of(`\d+\.\d+`)
 
 // settingsOf returns the globs of the server's settings, for a unit.
 func (s knownServer) settingsOf(unit string) []string {
+	if !strings.Contains(s.settings, "VERSION") {
+		return strings.Fields(s.settings)
+	}
 	return strings.Fields(strings.ReplaceAll(s.settings, "VERSION", versionNumber().FindString(unit)))
 }
 

@@ -133,6 +133,7 @@ func withoutPlanned(w *port.World, file, text string) (rest string) {
 		isPlanned := false
 		if rule := tmpfilesRule().FindStringSubmatch(line); rule != nil {
 			_, isPlanned = w.Planned(rule[2])
+			isPlanned = isPlanned || w.CommandMentions(rule[2]) || isNamedLikeAPackage(w, rule[2])
 		}
 		for name := range sysctl.Parse(line) {
 			isPlanned = isPlanned || w.InForce(scrolls.MakeKey("sysctl", name)) != nil
@@ -142,4 +143,11 @@ func withoutPlanned(w *port.World, file, text string) (rest string) {
 		}
 	}
 	return rest
+}
+
+// isNamedLikeAPackage reports whether a path has the name of a package that the run installs, and that may create the path.
+func isNamedLikeAPackage(w *port.World, file string) bool {
+	return slices.ContainsFunc(w.Earlier, func(t *port.Turn) bool {
+		return port.TraitsOfSort(t.Sort).IsPackage && strings.HasPrefix(t.Resource, path.Base(file))
+	})
 }

@@ -1,7 +1,6 @@
 package effect
 
 import (
-	"path"
 	"slices"
 	"strings"
 	"time"
@@ -91,10 +90,13 @@ func isSettingsTurn(t *port.Turn) bool {
 	return t.Sort == port.PathSort && t.Replacement != nil && mayBeRead(t.Resource)
 }
 
+// settingsElsewhere matches the files outside /etc that settings may include, or that may be a unit's environment.
+var settingsElsewhere = pattern.Of(`(\.conf|[./]env(ironment)?)$`)
+
 // mayBeRead reports whether golem looks for the services that read a file.
 func mayBeRead(file string) bool {
 	isAuthority := host.Beneath(file, caDir) && subsystemOf(file) != nil
-	mayBeIncluded := path.Ext(file) == ".conf" || isZoneFile(file)
+	mayBeIncluded := settingsElsewhere().MatchString(file) || isZoneFile(file)
 	return host.Beneath(file, "/etc") || isAuthority || isCertificate(file) || mayBeIncluded
 }
 
@@ -137,6 +139,8 @@ type timeline struct {
 	handlers []triggers.Watch
 	// needsNoRestart has the changed unit files that a daemon-reload puts into effect.
 	needsNoRestart map[string]bool
+	// onlyComments has the changed files whose versions differ only in comments and empty lines.
+	onlyComments map[string]bool
 	// startOnly maps a changed file to a setting that its server applies only at a start.
 	startOnly map[string]string
 	index     *readerIndex // nil until needed
@@ -244,10 +248,15 @@ func (l *timeline) pendingOf(c change, before string, readers []reader, earlier 
 			p.Loaded = earlier[at].Loaded
 		}
 		isRestored := c.to != "" && c.to == p.Loaded
+		mayBePartlyLoaded := at >= 0 && r.needs == reload && earlier[at].Needs == restart && !earlier[at].ReloadSkipped
+		if isRestored && mayBePartlyLoaded { // a reload has taken all but the settings that need a restart
+			isRestored, p.Needs, p.startOnly, p.Loaded = false, reload, "", ""
+		}
+		changesNoSetting := at < 0 && l.onlyComments[c.path] && server.settings != "" && !p.reloadsHarmlessly()
 		hasMissedEdit := at < 0 && p.Needs == restart && r.ID != "" && c.editedAt.After(startTimeOf(l.host, r.ID))
 		isByOwnTool := c.to == "" && !r.hasProcess // a command like `ufw allow` also applies its change
 		isUnchanged := isRestored || hasMissedEdit || isByOwnTool
-		if !isUnchanged && !l.mayWait(p) && !l.isOmitted(p) {
+		if !isUnchanged && !changesNoSetting && !l.mayWait(p) && !l.isOmitted(p) {
 			all = append(all, p)
 		}
 	}
