@@ -46,6 +46,7 @@ md5sum /etc/docs/made.conf >> /var/lib/ucf/hashfile; echo 'docs /etc/docs/made.c
 	m.Sh(oddities)
 	said, scroll := scanInto(m)
 	copySite(m, fresh)
+	fresh.Must("ln", "-s", "/bin/true", "/usr/sbin/cron") // golem refuses a job for a host without cron
 	planned := fresh.Apply().Stdout
 	same := func(t *testing.T, script string) {
 		t.Helper()

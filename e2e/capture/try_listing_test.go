@@ -182,7 +182,8 @@ func testASecretInEnvHidesNoPath(t *testing.T, m *machine.Machine) {
 }
 
 func testPlanTryShowsNoLineOfAFileWithASecret(t *testing.T, m *machine.Machine) {
-	const line = "line \"token\" {\npath = \"/etc/tokens\"\nline = sensitive(\"token hunter2hunter2\")\nmatch = \"^token\"\n}\n"
+	const line = "file \"/etc/tokens\" {\ncontent = \"\"\noverwrite = false\nmode = \"0600\"\n}\n" +
+		"line \"token\" {\npath = \"/etc/tokens\"\nline = sensitive(\"token hunter2hunter2\")\nmatch = \"^token\"\n}\n"
 	m.Declare(line)
 	m.Apply()
 	m.Declare(line + "command \"c\" {\nrun = [\"sed\", \"-i\", \"s/token/key/\", \"/etc/tokens\"]\ncapture = true\n}\n")

@@ -30,7 +30,9 @@ func TestNginx(t *testing.T) {
 	reloaded := file(sshdConf, "PasswordAuthentication no\n") + "\n" + listen(82)
 	declare(m, noWatch, nginx, reloaded, file("/etc/cron.d/my.job", "* * * * * root true"),
 		file("/etc/sudoers.d/a.conf", "# none\n"), file("/etc/sysctl.d/x", "vm.swappiness = 1\n"), file(limit, "[Service]\nLimitNOFIL=5000\n"))
-	harness.Says(t, m.ApplyFails(1), `  service "app.service" { restart_on = ["`+limit+`"] }`+"\n")
+	if output := m.ApplyFails(1); !strings.Contains(output, `  service "app.service" { restart_on = ["`+limit+`"] }`+"\n") {
+		t.Errorf("the long block is not in one line:\n%s", output)
+	}
 	refused(m, `"app.service" { restart_on`, "newline", "sudo ignores", "must end in .conf")
 	declare(m, noWatch, nginx, reloaded, file(limit, "[Service]\nLimitNOFIL=5000\n"), triggered("app", "restart", limit))
 	harness.SaysAll(t, m.Plan(), "reload ssh.service", "reload nginx.service")

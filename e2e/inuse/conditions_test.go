@@ -78,6 +78,8 @@ func testTakenPort(t *testing.T, m *machine.Machine) {
 
 func testReplacedScript(t *testing.T, m *machine.Machine) {
 	m.Repo(machine.Package{Name: "parser", Files: map[string]string{"/usr/bin/parser": "#!/bin/sh\n"}})
+	m.Must("ln", "-s", "/bin/true", "/usr/sbin/cron")
+	defer m.Must("rm", "/usr/sbin/cron")
 	job := func(command string) string {
 		return `file "/etc/cron.d/job" { content = "@daily root /usr/local/bin/job\n" }
 file "/usr/local/bin/job" {

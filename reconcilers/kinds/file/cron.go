@@ -35,8 +35,9 @@ func missingCronHarms(w *port.World, t *port.Turn) []port.Harm {
 	if rpm.Manages(w.Host) {
 		block = `dnf "cronie" {}`
 	}
+	isAlreadyThere := t.Replacement.From.Type == host.File // packages ship jobs that only a host with cron needs
 	return []port.Harm{{
-		Argument: "path", What: "this host has no cron, so the job never runs", IsDoubtful: w.CommandMentions(" cron"),
+		Argument: "path", What: "this host has no cron, so the job never runs", IsDoubtful: isAlreadyThere || w.CommandMentions(" cron"),
 		Cures: []string{block}, Where: "beside this block, or declare a process with a schedule instead",
 	}}
 }
