@@ -62,6 +62,7 @@ func TestBzip2SingleFilesAndZipsFromWindowsAreListed(t *testing.T) {
 		{squeezed(tarball(member{name: strings.Repeat("n", 120), content: "x"}), "gz"), named("a.gz"), "/0755 " + strings.Repeat("n", 120) + "=1:0644"},
 		{tarball(member{name: "BZh9", content: "x"}), named("a.tar"), "/0755 BZh9=1:0644"},
 		{windowsZip(`a\`, `a\b\c`, `a/d`, `e\`), named("a.zip"), "/0755 a/0755 a/b/0755 a/b/c=5:0644 a/d=3:0644 e/0755"},
+		{windowsZip("\x81ber"), named("a.zip"), "/0755 über=4:0644"},
 		{zipOf(member{name: `a\b`, content: "x"}), named("a.zip"), "/0755 a/0755 a/b=1:0644"},
 	} {
 		list, err := entriesIn(c.data, c.attrs, archive.DefaultBounds)

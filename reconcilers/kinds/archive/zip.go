@@ -8,6 +8,9 @@ import (
 	"io/fs"
 	"slices"
 	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
 
 	"golem/internal/pattern"
 	"golem/reconcilers/host"
@@ -60,8 +63,14 @@ func (z *zipWalker) Next() (rawEntry, error) {
 	if isFromUnix {
 		e.mode = bitsOf(mode)
 	}
+	if !isFromUnix && !utf8.ValidString(f.Name) { // APPNOTE.TXT, appendix D
+		var err error
+		if e.name, err = charmap.CodePage437.NewDecoder().String(f.Name); err != nil {
+			return rawEntry{}, fmt.Errorf("decode the name %s: %w", host.Quoted(f.Name), err)
+		}
+	}
 	if !isFromUnix || !z.hasSlashes { // otherwise a backslash may be a letter of the name
-		e.name = strings.ReplaceAll(f.Name, `\`, "/")
+		e.name = strings.ReplaceAll(e.name, `\`, "/")
 	}
 	switch {
 	case f.Flags&1 != 0:

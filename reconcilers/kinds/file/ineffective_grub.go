@@ -46,10 +46,13 @@ func parseGrubSettings(file, text string) (all []grubSetting) {
 // grubHarms returns the harm of a glyph with a setting that a later file of GRUB replaces.
 func grubHarms(w *port.World, t *port.Turn, g *scrolls.Glyph) []port.Harm {
 	isDropIn := path.Dir(t.Resource) == grubDropIns && path.Ext(t.Resource) == ".cfg"
-	if (t.Resource != grubSettings && !isDropIn) || edit.OnlyRemoves(g) {
+	if t.Resource != grubSettings && !isDropIn {
 		return nil
 	}
 	files := port.PlannedFiles{World: w}
+	if edit.OnlyRemoves(g) {
+		return grubWordHarms(files, t, g)
+	}
 	var later []grubSetting
 	for _, file := range files.Glob(grubDropIns + "/*.cfg") {
 		if !isDropIn || file > t.Resource {
@@ -79,6 +82,36 @@ func grubHarms(w *port.World, t *port.Turn, g *scrolls.Glyph) []port.Harm {
 		})
 	}
 	return all
+}
+
+// grubWordHarms returns the harm of an entry with an absent word that another file of GRUB brings.
+func grubWordHarms(files port.PlannedFiles, t *port.Turn, g *scrolls.Glyph) []port.Harm {
+	if g.Kind != EntryKind.Name {
+		return nil
+	}
+	wish, source := edit.EntrySetting(g.Attrs), ""
+	isUnwanted := func(word string) bool {
+		return word == wish.Word || (wish.Prefix != "" && strings.HasPrefix(word, wish.Prefix))
+	}
+	for _, file := range append([]string{grubSettings}, files.Glob(grubDropIns+"/*.cfg")...) {
+		for _, s := range parseGrubSettings(file, files.Read(file)) {
+			switch {
+			case s.name != wish.Steps[0].Name:
+			case !s.isUnsure && slices.ContainsFunc(s.words, isUnwanted):
+				source = file
+			case s.isUnsure || !s.keepsEarlier:
+				source = ""
+			}
+		}
+	}
+	if source == "" || source == t.Resource {
+		return nil
+	}
+	what := "update-grub also reads " + host.Quoted(source) + ", which has this word"
+	return []port.Harm{{
+		What: what, Left: "it has no effect: " + what, Where: "in a copy of this entry",
+		Cures: []string{"path = " + scrolls.Quote(source)}, IsDoubtful: port.Secret(g) || files.World.CommandMentions(source),
+	}}
 }
 
 // grubSettingsOf returns the assignments of a file that g makes. Of an entry's, it keeps only the declared word.

@@ -308,11 +308,18 @@ func drawEntry(t *rapid.T, mine func(i int) bool) scrolls.Attrs {
 	switch rapid.IntRange(0, 3).Filter(mine).Draw(t, "entry") {
 	case 0:
 		attrs["key"], attrs["member"] = "l", rapid.SampledFrom([]any{"x", "y", "z"}).Draw(t, "member")
+		if rapid.IntRange(0, 3).Draw(t, "absent member") == 3 {
+			attrs["absent"] = true
+		}
 	case 1:
 		attrs["key"] = rapid.SampledFrom([]any{"new.deep", []any{"new", "deep.er"}}).Draw(t, "key")
 		attrs["value"] = rapid.SampledFrom([]any{"v", nil, true}).Draw(t, "value")
 	case 2:
 		attrs["key"], attrs["absent"] = "n", true
+		if rapid.IntRange(0, 2).Draw(t, "word") == 2 {
+			attrs["key"], attrs["absent"], attrs["separator"] = "w", rapid.Bool().Draw(t, "absent word"), " "
+			attrs["word"], attrs["prefix"] = rapid.SampledFrom([]string{"-a1", "-a2"}).Draw(t, "new word"), "-a"
+		}
 	default:
 		attrs["key"] = "k"
 		attrs["value"] = rapid.SampledFrom([]any{"v", json.Number("1000"), []any{"x"}, map[string]any{"b": nil}}).Draw(t, "value")

@@ -75,7 +75,8 @@ func checkWish(a scrolls.Attrs, args entryArguments) []scrolls.Problem {
 	if args.absent && len(given) == 0 {
 		given = append(given, "absent")
 	}
-	isSeveralWords := strings.ContainsAny(args.word, " \t\r\n\x00") || (args.separator != "" && strings.Contains(args.word, args.separator))
+	hasBlank := strings.Contains(args.word, " ") && (strings.TrimSpace(args.word) != args.word || !EntrySetting(a).QuotesWords())
+	isSeveralWords := hasBlank || strings.ContainsAny(args.word, "\t\r\n\x00") || (args.separator != "" && strings.Contains(args.word, args.separator))
 	switch {
 	case args.hasWord && (args.word == "" || isSeveralWords):
 		problems.Add("word", "Value is not a single word", "A word is not empty, and holds no blank and nothing that separates words.")

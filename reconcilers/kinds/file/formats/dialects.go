@@ -84,6 +84,17 @@ type Grammar struct {
 	// The next three are patterns of keys, in lower case. The lines of a key in adds form one list. Each line of a key in
 	// repeats is a setting of its own. A key in restricts allows everything if it has no words.
 	adds, repeats, restricts string
+	// More patterns of keys. A key in single takes one value in each line, and one in oneWord takes one word, which may need
+	// quotes. The words of a key in quoted may stand in double quotes, and those of a key in optional may begin with "-".
+	single, oneWord, quoted, optional string
+	// The list of a key in signed may begin with one of the characters in signs.
+	signed, signs string
+	// presets are the defaults that are not empty. hasExamples is true if a commented line says nothing about a default.
+	presets     []preset
+	hasExamples bool
+	// inherits is true if a section without a key gets that of the section named parent.
+	inherits bool
+	parent   string
 	// overrides is true if only one line counts of any other key.
 	overrides bool
 	// headings are the path patterns of the files whose sections mean nothing to the program.
@@ -122,7 +133,9 @@ var dialects = [...]Grammar{
 		},
 		comments: "#;", joins: true, spells: "t", yes: "true false yes no on off 1 0 t f y n", sign: "=",
 		lists: []listRule{{"execsearchpath", ":"}, {"allowedips", ", "}, {"*", " "}}, adds: systemdAdding,
-		restricts: "capabilityboundingset systemcallfilter restrictaddressfamilies",
+		restricts: "capabilityboundingset systemcallfilter restrictaddressfamilies deviceallow",
+		single:    systemdSingle, quoted: "environment *paths", optional: "environmentfile *paths", signed: systemdFilters, signs: "~",
+		presets: []preset{{"fallbackntp", ""}},
 	},
 	desktopINI: {
 		Name: "desktop", Format: "ini", Doc: "the Desktop Entry Specification, GLib's GKeyFile",
@@ -148,6 +161,8 @@ var dialects = [...]Grammar{
 		lists: []listRule{
 			{"*_path *_path] *basedir *basedir]", ":"}, {"*disable_* *allowed_clients", ","}, {"*limit_extensions", " "},
 		},
+		adds: phpSingle, single: phpSingle, restricts: "*basedir *basedir] *allowed_clients *limit_extensions",
+		presets: []preset{{"include_path", ".:/usr/share/php"}, {"*limit_extensions", ".php .phar"}}, hasExamples: true,
 		headings: []string{"php.ini", "php-*.ini", "php.ini-*", ".user.ini", "/etc/php/**/*.ini", "/etc/php.d/*.ini", "/usr/local/etc/php/**/*.ini"},
 	},
 	tomlText: {},
@@ -158,12 +173,16 @@ var dialects = [...]Grammar{
 		outside: escapes{"n\nt\tr\rb\bs \\\\\"\"''", keepOthers}, inside: escapes{"n\nt\tr\rb\bs \\\\\"\"''", keepOthers},
 		asIs: true, bare: true, spells: `t"e'`, yes: "true false on off 1 0", sign: " = ",
 		lists: []listRule{{"plugin?load*", ";"}, {"tmpdir ssl?cipher", ":"}, {"*", ","}},
+		adds:  mysqlSingle + " plugin?load?add", single: mysqlSingle, restricts: "bind?address",
+		presets: []preset{{"sql?mode tls?version", ""}, {"log?output", "FILE"}, {"tmpdir", "/tmp"}}, hasExamples: true,
 	},
 	sambaINI: {
 		Name: "samba", Format: "ini", Doc: "smb.conf(5)",
 		Files:    []string{"smb.conf", "/etc/samba/**"},
 		comments: "#;", joins: true, squeezes: true, anyCase: true, spells: "t", yes: "yes no true false on off 1 0", sign: " = ",
 		lists: []listRule{{"veto*files hide*files", "/"}, {"*", " ,"}}, repeats: "include", overrides: true,
+		restricts: "valid*users hosts*allow allow*hosts", quoted: "*users *list",
+		presets: sambaPresets, hasExamples: true, inherits: true, parent: "global",
 	},
 	opensslINI: {
 		Name: "openssl", Format: "ini", Doc: "config(5ssl)",
@@ -189,12 +208,14 @@ var dialects = [...]Grammar{
 		Name: "python", Format: "ini", Doc: "Python's configparser",
 		Files:    []string{"setup.cfg", "tox.ini", "pytest.ini", "mypy.ini", ".flake8", ".coveragerc", ".pylintrc", "pip.conf", ".pypirc", "ansible.cfg"},
 		comments: "#;", behind: "#;", spaced: true, some: true, deeper: true, spells: "t", yes: configparserTruths, sign: " = ",
+		inherits: true, parent: "DEFAULT",
 	},
 	fail2banINI: {
 		Name: "fail2ban", Format: "ini", Doc: "jail.conf(5)",
 		Files:    []string{"/etc/fail2ban/**"},
 		comments: "#;", behind: ";", spaced: true, deeper: true, spells: "t", yes: configparserTruths, sign: " = ",
-		lists: []listRule{{"ignoreip", " ,"}, {"port", ","}},
+		lists:   []listRule{{"ignoreip", " ,"}, {"port", ","}, {"logpath failregex ignoreregex", "\n"}},
+		presets: []preset{{"port logpath failregex action", ""}}, hasExamples: true, inherits: true, parent: "DEFAULT",
 	},
 	supervisorINI: {
 		Name: "supervisor", Format: "ini", Doc: "supervisord's configuration file",
@@ -209,45 +230,51 @@ var dialects = [...]Grammar{
 		yes: "on off true false yes no 1 0", sign: " = ",
 		NewFiles: []string{"/etc/postgresql-common/createcluster.conf"},
 		lists:    []listRule{{"dynamic_library_path ssl_ciphers", ":"}, {"*_command *_conninfo *_options", " "}, {"*", ","}}, repeats: "include*", overrides: true,
+		quoted: postgresNames + " *_libraries unix_socket_directories", presets: postgresPresets,
 	},
 	postfixINI: {
 		Name: "postfix", Format: "ini", Doc: "postconf(5)",
 		Files:    []string{"/etc/postfix/main.cf", "/etc/postfix-*/main.cf"},
 		comments: "#", noSections: true, spells: "t", yes: "yes no", sign: " = ",
-		lists: []listRule{{"*", ", "}}, overrides: true,
+		lists: []listRule{{"*", ", "}}, overrides: true, presets: postfixPresets, hasExamples: true,
 	},
 	goINI: {
 		Name: "go-ini", Format: "ini", Doc: "the library go-ini, and Configure Grafana in Grafana's manual",
 		NewFiles: []string{"grafana.ini", "/etc/grafana/*.ini", "/etc/gitea/app.ini", "/etc/forgejo/app.ini"},
 		comments: "#;", behind: "#;", yes: "true false yes no on off 1 0", sign: " = ",
-		lists: []listRule{{"*", ", "}}, overrides: true,
+		lists: []listRule{{"*", ", "}}, overrides: true, restricts: "allowed_domains allowed_groups allowed_organizations team_ids",
 	},
-	pamEnv: {Name: "pam_env", Format: "env", Doc: "pam_env(8)", NewFiles: []string{"/etc/environment"}, lists: variableLists},
+	pamEnv: {Name: "pam_env", Format: "env", Doc: "pam_env(8)", NewFiles: []string{"/etc/environment"}, lists: variableLists, presets: variablePresets},
 	shellEnv: {
 		Name: "shell", Format: "env", Doc: "sh(1), and systemd.exec(5) for EnvironmentFile=",
 		Files: []string{
 			"/etc/default/**", "/etc/sysconfig/**", "/etc/environment", "/etc/locale.conf", "/etc/vconsole.conf",
 			"os-release", "lsb-release", ".bashrc", ".profile", ".bash_profile", "*.sh", "/etc/profile.d/**",
 		},
-		lists: variableLists,
+		lists: variableLists, presets: variablePresets,
 	},
 	composeEnv: {
 		Name: "compose", Format: "env", Doc: "the .env files of docker compose, which dotenv libraries read, too",
-		Files: []string{".env", ".env.*", "*.env"}, lists: variableLists,
+		Files: []string{".env", ".env.*", "*.env"}, lists: variableLists, presets: variablePresets,
 	},
 	sshClient: {
 		Name: "ssh", Format: "keyword", Doc: "ssh_config(5)", Files: []string{"ssh_config", "/etc/ssh/ssh_config.d/*.conf", "**/.ssh/config"},
 		yes: "yes no", lists: sshLists, adds: "identityfile certificatefile sendenv *forward include", overrides: true,
+		single: "identityfile certificatefile dynamicforward", oneWord: sshPaths, quoted: "*knownhostsfile",
+		signed: sshAlgorithms, signs: "+^-", presets: sshPresets,
 	},
 	sshServer: {
 		Name: "sshd", Format: "keyword", Doc: "sshd_config(5)", Files: []string{"sshd_config", "/etc/ssh/sshd_config.d/*.conf"},
-		yes: "yes no", lists: sshLists, repeats: "subsystem", restricts: "allowusers allowgroups authenticationmethods permitopen permitlisten", overrides: true,
-		adds: "acceptenv port listenaddress hostkey hostcertificate allowusers denyusers allowgroups denygroups include",
+		yes: "yes no", lists: sshLists, repeats: "subsystem", restricts: "allowusers allowgroups authenticationmethods permitopen permitlisten listenaddress", overrides: true,
+		adds:   "acceptenv port listenaddress hostkey hostcertificate allowusers denyusers allowgroups denygroups include",
+		single: "port listenaddress hostkey hostcertificate", oneWord: sshdPaths, quoted: "*users *groups authorizedkeysfile",
+		signed: sshAlgorithms, signs: "+^-", presets: sshdPresets, inherits: true,
 	},
 	redisConf: {
 		Name: "redis", Format: "keyword", Doc: "the comments in redis.conf",
 		Files: []string{"redis.conf", "redis-*.conf", "valkey.conf", "/etc/redis/**/*.conf"},
 		yes:   "yes no", lists: []listRule{{"*", " "}}, adds: "save", restricts: "bind",
+		oneWord: redisTexts, optional: "bind", presets: []preset{{"save", "3600 1 300 100 60 10000"}}, hasExamples: true,
 	},
 }
 

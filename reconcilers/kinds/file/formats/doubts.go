@@ -27,7 +27,8 @@ func (e Editor) doubtOf(text, out []byte, w Wish) *Doubt {
 		return nil
 	}
 	for _, check := range []func(s *sheet, t target, out []byte, w Wish) *Doubt{
-		e.lines.formatDoubt, e.lines.sectionDoubt, e.lines.caseDoubt, e.lines.partDoubt, e.lines.valueDoubt,
+		e.lines.formatDoubt, e.lines.sectionDoubt, e.lines.caseDoubt,
+		e.lines.defaultDoubt, e.lines.placeDoubt, e.lines.twinDoubt, e.lines.partDoubt, e.lines.valueDoubt,
 	} {
 		if doubt := check(s, t, out, w); doubt != nil {
 			return doubt
@@ -42,36 +43,6 @@ func mayBeInDoubt(d *lineFormat, w Wish) bool {
 	hasUnfitValues := w.Dialect == pamEnv.grammar().Name || w.Dialect == postfixINI.grammar().Name
 	isPart := w.Word != "" || w.Member
 	return isUnknownINI || isPart || hasUnfitValues
-}
-
-// wordDoubt takes a value before and after an edit of a word. It doubts a new separator that nothing shows, and the
-// absence of a word that other separators would set apart.
-func wordDoubt(p splitter, was, now string, w Wish) *Doubt {
-	doubt := &Doubt{Argument: "word"}
-	switch {
-	case w.Separator != "":
-		return nil
-	case !w.Absent && p.isGuess && len(p.split(now)) > len(p.split(was)):
-		doubt.What = "the value there is one word, so it does not show what separates words"
-		doubt.Cures = []string{`separator = " "`, `separator = ","`, `separator = ":"`}
-		return doubt
-	case !w.Absent:
-		return nil
-	}
-	now = p.masked(now)
-	for _, mark := range []string{",", ";", ":", " ", "|"} {
-		bounds := mark + whiteSpace + `"'` + strings.Join(p.marks, "")
-		pieces := strings.FieldsFunc(now, func(c rune) bool { return strings.ContainsRune(bounds, c) })
-		if slices.Contains(pieces, w.Word) {
-			doubt.What = "the word stays in the value, as a part of another word"
-			doubt.Cures = []string{"separator = " + quote(mark), "separator = " + quote(p.marks[0]) + " # to leave that word"}
-			if mark == p.marks[0] {
-				doubt.Cures = doubt.Cures[1:]
-			}
-			return doubt
-		}
-	}
-	return nil
 }
 
 // formatDoubt doubts that a file is INI if only its name, *.cfg, says so.
@@ -204,10 +175,17 @@ func (d *lineFormat) memberDoubt(s *sheet, t target, rows []int, w Wish) *Doubt 
 	}
 	for _, i := range rows {
 		v := d.wordRowOf(s, s.rows[i], Wish{Dialect: w.Dialect, Word: member})
-		if find(v.split(v.text), member) >= 0 && !strings.ContainsAny(member, whiteSpace) {
-			doubt.What = "a member is a whole line, and this one stays as a word of another line"
-			return doubt
+		place := find(v.split(v.text), member)
+		if place < 0 || strings.ContainsAny(member, whiteSpace) {
+			continue
 		}
+		doubt.What = "a member is a whole line, and this one stays as a word of another line"
+		// The other words may be options of the first, as in chrony's "server a iburst".
+		mayHaveOptions := (d == keyword && w.Dialect == "") || g.needsOwnLine(t.key, member)
+		if place == 0 && mayHaveOptions {
+			doubt.Cures = []string{"member = " + literal(s.raw(s.rows[i])) + " # to remove that line"}
+		}
+		return doubt
 	}
 	return nil
 }

@@ -129,7 +129,9 @@ func (e Editor) Peel(text []byte, w Wish, receipt json.RawMessage) []byte {
 	case r.Steps != nil:
 		w.Steps = r.Steps
 	}
-	w.anySection = r != nil && r.AnySection
+	if w.anySection = r != nil && r.AnySection; r != nil {
+		w = w.withoutSign()
+	}
 	return e.formatFor(w).Peel(text, w, receipt)
 }
 
@@ -139,7 +141,9 @@ func (e Editor) Get(text []byte, w Wish) (value any, there bool, err error) {
 	if w, _, err = e.findKey(text, w); err != nil {
 		return nil, false, err
 	}
-	return Get(e.name, text, w)
+	value, there, err = Get(e.name, text, w)
+	value, _ = e.opposite(text, w, value)
+	return value, there, err
 }
 
 // Check implements Checker.
@@ -181,10 +185,12 @@ func (e Editor) interpret(text []byte, w Wish) (Wish, *Doubt, error) {
 	if err != nil || w.Legacy || e.lines == nil {
 		return w, doubt, err
 	}
+	w, doubt = w.withoutSign(), cmp.Or(doubt, listDoubt(w))
 	w.replacesAll = true
 	if w.Value, err = e.joined(w); err != nil {
 		return w, nil, ofValue(err)
 	}
+	w.Value = w.asOneWord()
 	if truth, isTruth := w.Value.(bool); isTruth && !w.Member {
 		s, t, err := e.lines.open(text, w)
 		if err != nil {
@@ -195,6 +201,7 @@ func (e Editor) interpret(text []byte, w Wish) (Wish, *Doubt, error) {
 			doubt = unsure
 		}
 	}
+	w.Value, w.isInverted = e.opposite(text, w, w.Value)
 	return w, doubt, nil
 }
 

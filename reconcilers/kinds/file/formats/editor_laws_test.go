@@ -79,6 +79,8 @@ func TestADrawnWordComesAndGoesToTheByte(t *testing.T) {
 		{"ini", "postgresql", "l", "above = 1\nl = '", "%s", ", ", "' # why\nbelow = 1\n"},
 		{"ini", "postfix", "l", "above = 1\nl = ", "%s", ", ", "\nbelow = 1\n"},
 		{"ini", "systemd", "S.After", "[S]\nabove=1\n", "After=%s\n", "", "below=1\n"},
+		{"ini", "systemd", "S.SystemCallFilter", "[S]\nabove=1\nSystemCallFilter=~", "%s", " ", "\nbelow=1\n"},
+		{"ini", "fail2ban", "S.logpath", "[S]\nabove = 1\nlogpath = ", "%s", "\n          ", "\nbelow = 1\n"},
 		{"keyword", "sshd", "AllowUsers", "above 1\nAllowUsers ", "%s", " ", "\nbelow 1\n"},
 		{"yaml", "", "l", "above: 1\nl: ", "%s", " ", "\nbelow: 1\n"},
 	}

@@ -63,6 +63,10 @@ type Wish struct {
 	replacesAll   bool           // Value also replaces the lines to which the key's last line adds
 	fields        map[string]any // the fields of the member to remove, in place of Value
 	lastSeparator string         // for an undo, the separator of a value that may show none now
+	staysLast     string         // for an undo, a word that must stay behind Word
+	sign          string         // the sign of a list that the scroll's word began with, like "+"
+	raw           string         // the raw value to write, in place of Value
+	isInverted    bool           // Value is the opposite of the scroll's, for a line with the inverse name
 }
 
 // newValue returns the value for a key that does not exist yet. A member is wrapped in a new list.

@@ -31,7 +31,7 @@ var ini = &lineFormat{
 
 // aimINI validates w's key, like "server.port", and splits it into the section and the name to edit.
 func aimINI(w Wish) (target, error) {
-	t := target{anySection: w.anySection}
+	t := target{anySection: w.anySection, synonyms: !w.Legacy}
 	if d, ok := dialectNamed(w.Dialect); ok {
 		t.dialect = &d
 	}
@@ -169,8 +169,8 @@ func sameName(s *sheet, a, b string) bool {
 	switch s.dialect {
 	case gitINI, wireguardINI, pythonINI, fail2banINI, supervisorINI, postgresINI:
 		return strings.EqualFold(a, b)
-	case sambaINI: // Samba also ignores white space
-		return strings.EqualFold(strings.Join(strings.Fields(a), ""), strings.Join(strings.Fields(b), ""))
+	case sambaINI:
+		return sameSambaName(s.aim, a, b)
 	case mysqlINI:
 		return strings.ReplaceAll(a, "_", "-") == strings.ReplaceAll(b, "_", "-")
 	case sysctlINI:
@@ -191,6 +191,9 @@ func (g *Grammar) truths() []string { return strings.Fields(cmp.Or(g.yes, "true 
 // spellINI encodes a value with the quotes and escapes that the file's program expects.
 func spellINI(s *sheet, value any, old string) (string, error) {
 	g := s.dialect.grammar()
+	if lines, ok := g.linesOf(s.aim.key, value); ok {
+		return strings.Join(lines, ending(s.text, 0)+spaces(len(s.aim.key+g.sign))), nil
+	}
 	text, err := g.plainText(value)
 	if err != nil || s.refers(text) {
 		return text, err
@@ -206,7 +209,10 @@ func fitsINI(w Wish) error {
 		return nil
 	}
 	if w.Member && known && d.grammar().deeper {
-		return refuse("a name stands once in a section of this format, and its value has no members")
+		return refuse("a name stands once in a section of this format, and its value has no members; write word")
+	}
+	if _, ok := d.grammar().linesOf(w.lastName(), w.Value); ok {
+		return nil
 	}
 	text, err := d.grammar().plainText(w.Value)
 	if err == nil && known {
@@ -218,6 +224,10 @@ func fitsINI(w Wish) error {
 // readsINI reports whether raw decodes to value. Differences in quoting do not matter.
 func readsINI(s *sheet, raw string, value any) bool {
 	g := s.dialect.grammar()
+	if lines, ok := g.linesOf(s.aim.key, value); ok {
+		p := splitter{marks: []string{"\n"}, comments: g.comments, behind: g.behind}
+		return slices.EqualFunc(p.split(raw), lines, func(s span, line string) bool { return raw[s.from:s.to] == line })
+	}
 	want, err := g.plainText(value)
 	if err != nil {
 		return false

@@ -29,7 +29,7 @@ func (e Editor) Misapplied(text []byte, applied, meant Wish, receipt json.RawMes
 		return nil
 	}
 	separator := e.separatorIn(original, today)
-	if word, isWord := today.Value.(string); isTruth && isWord {
+	if word, isWord := today.Value.(string); isTruth && isWord && !today.isInverted {
 		if doubt != nil || e.takesWrittenTruth(text, today, meant) {
 			return nil
 		}
@@ -71,7 +71,9 @@ func (e Editor) isReadAsMeant(text []byte, applied, w Wish) bool {
 	// Most entries have the same rules as then, and need no further reading of the text.
 	hasSameKey := reflect.DeepEqual(today.Steps, w.Steps) && !IsNamed(w.File, ShellFragments)
 	mayAddUp := isAmong(w.Steps[len(w.Steps)-1].text(), grammarNamed(cmp.Or(w.Dialect, systemdINI.grammar().Name)).adds)
-	hasSameValue := !w.Member && !isContainer(w.Value) && !mayAddUp
+	isList := isContainer(w.Value) || isContainer(today.Value)
+	mayHaveOtherLines := mayAddUp || w.Dialect == sambaINI.grammar().Name
+	hasSameValue := !w.Member && !isList && !mayHaveOtherLines
 	if hasSameKey && hasSameValue && applied.Dialect == w.Dialect {
 		return true
 	}

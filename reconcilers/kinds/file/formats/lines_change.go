@@ -44,6 +44,9 @@ func (d *lineFormat) change(s *sheet, t target, w Wish) (mark, []byte, error) {
 		if len(earlier) > 0 {
 			kept = found[len(found)-1]
 		}
+		if w.isInverted {
+			m.Key = s.rows[kept].key
+		}
 		o, err := d.setOp(s, t, w, kept)
 		if err != nil {
 			return m, nil, err

@@ -15,6 +15,9 @@ func (d *lineFormat) wantsBare(s *sheet, w Wish) bool {
 
 // spelled encodes w's value. It reuses the text of an earlier edit if that still decodes to the value.
 func (d *lineFormat) spelled(s *sheet, w Wish, old string) (string, error) {
+	if w.raw != "" {
+		return w.raw, nil
+	}
 	if w.Spelled != "" && d.means(s, w.Spelled, w.Value) {
 		return w.Spelled, nil
 	}

@@ -45,7 +45,7 @@ func (d *lineFormat) targetOf(w Wish, m mark) target {
 	t := target{block: m.Block, key: m.Key, dialect: &m.Dialect, peels: true}
 	if d.aim != nil {
 		if aim, err := d.aim(w); err == nil {
-			t.which = aim.which
+			t.which, t.synonyms = aim.which, aim.synonyms
 		}
 	}
 	return t

@@ -1,6 +1,7 @@
 package formats
 
 import (
+	"cmp"
 	"path"
 	"slices"
 	"strings"
@@ -110,20 +111,43 @@ func (e Editor) joined(w Wish) (any, error) {
 	if !isList || w.Member || len(w.Steps) == 0 {
 		return w.Value, nil
 	}
-	g := grammarNamed(w.Dialect)
-	marks := g.marksOf(w.Steps[len(w.Steps)-1].text())
-	if marks == "" || (e.lines == keyword && marks == " ") {
+	g, key := grammarNamed(w.Dialect), w.lastName()
+	marks := g.marksOf(key)
+	if isAmong(key, g.single) {
+		marks = cmp.Or(marks, " ")
+	}
+	if marks == "" || marks == "\n" || (e.lines == keyword && marks == " ") {
 		return w.Value, nil
 	}
 	words := make([]string, len(list))
 	for i, v := range list {
-		var err error
-		if words[i], err = g.plainText(v); err != nil {
+		word, err := g.plainText(v)
+		if err != nil {
 			return nil, err
 		}
-		if words[i] == "" || strings.ContainsAny(words[i], marks) {
-			return nil, refuse("member %d of the list is not one word for this program; write the whole value as one text", i)
+		words[i] = g.inList(key, word)
+		isQuoted := isAmong(key, g.quoted) && g.wrapped(words[i])
+		isOneWord := word != "" && (isQuoted || !strings.ContainsAny(word, marks))
+		isWholeLine := isAmong(key, g.single) || listDoubt(w) != nil
+		if !isOneWord && !isWholeLine {
+			return nil, refuse("%s in the list is not one word for this program; write the whole value as one text", quote(word))
 		}
 	}
-	return strings.Join(words, marks[:1]), nil
+	return strings.TrimSpace(strings.Join(words, marks[:1])), nil
+}
+
+// linesOf returns the members of a list as the lines of one value, if the program splits the key's value at line breaks.
+func (g *Grammar) linesOf(key string, value any) (lines []string, ok bool) {
+	list, _ := value.([]any)
+	if len(list) == 0 || g.marksOf(key) != "\n" {
+		return nil, false
+	}
+	for _, member := range list {
+		line, isText := member.(string)
+		if !isText || line == "" || g.checkRaw(line) != nil {
+			return nil, false
+		}
+		lines = append(lines, line)
+	}
+	return lines, true
 }

@@ -25,6 +25,9 @@ var truthsOfFiles = []struct {
 	{"true false", []string{"/etc/mosquitto/**/*.conf", "mosquitto.conf", "/etc/default/grub", "/etc/default/grub.d/*.cfg"}},
 }
 
+// filesOfFlags are the files of programs that have no words for true and false. A keyword stands alone, or is not there.
+var filesOfFlags = []string{"chrony.conf", "/etc/chrony/**", "logrotate.conf", "/etc/logrotate.d/*"}
+
 func (p truthPair) word(truth bool) string {
 	if truth {
 		return p[0]
@@ -104,6 +107,9 @@ func (d *lineFormat) truthFor(s *sheet, t target, w Wish, truth bool) (string, *
 	}
 	if d != keyword {
 		return strconv.FormatBool(truth), doubt
+	}
+	if isBare || IsNamed(w.File, filesOfFlags...) {
+		doubt.What, doubt.Cures = "this keyword stands alone, without a word for true or false", nil
 	}
 	doubt.Cures = append(doubt.Cures, map[bool]string{true: "value = null # the keyword alone", false: "absent = true # no such line"}[truth])
 	return truthPairs[1].word(truth), doubt

@@ -1,6 +1,7 @@
 package formats
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -26,6 +27,8 @@ type wordRow struct {
 	// isDecoded is true if text is the value as its program reads it. Otherwise the raw value is open, text and close.
 	isDecoded   bool
 	open, close string
+	sign        string // the end of open, if that says how the list combines with the default
+	isInner     bool   // text is the value of one variable in the row
 }
 
 // wordRowOf prepares the value of row r.
@@ -40,10 +43,10 @@ func (d *lineFormat) wordRowOf(s *sheet, r row, w Wish) wordRow {
 		if isQuoted && quotesWholeValue {
 			v.open, v.text, v.close = raw[:1], raw[1:len(raw)-1], raw[:1]
 		}
-		isAlgorithmList := d == keyword && known == ","
-		if isAlgorithmList && v.text != "" && has("+^-", v.text[0]) { // ssh combines such a list with its default
-			v.open, v.text = v.open+v.text[:1], v.text[1:]
-		}
+	}
+	if v.text != "" && has(g.signsOf(r.key), v.text[0]) {
+		v.sign, v.isDecoded = v.text[:1], false
+		v.open, v.text = v.open+v.sign, v.text[1:]
 	}
 	v.splitter = splitterFor(v.text, w, known)
 	v.hasEscapes = d == env && v.open == `"`
@@ -52,6 +55,12 @@ func (d *lineFormat) wordRowOf(s *sheet, r row, w Wish) wordRow {
 		if g.spaced {
 			v.behind = g.behind
 		}
+	}
+	if g.deeper && v.marks[0] == "\n" { // a new word gets a line, below the first
+		v.isDecoded, v.join = false, ending(s.text, r.start)+string(s.text[r.start:r.keyStart])+spaces(r.val-r.keyStart)
+	}
+	if isInnerWord(g, r.key, w) {
+		return v.inner(raw, w)
 	}
 	return v
 }
@@ -74,15 +83,16 @@ func (v wordRow) spell(d *lineFormat, s *sheet, word string) (string, error) {
 	switch {
 	case d == keyword:
 		return quoteWord(withoutQuotes(word)), nil
+	case v.isInner && strings.ContainsAny(word, " \"'\\"): // refused below
 	case v.isDecoded || isPlain(word):
-		return word, nil
+		return s.dialect.grammar().inList(s.aim.key, word), nil
 	case d == env && v.open == `"`:
 		return shellEscaper.Replace(word), nil
 	case d == env && v.open == "'" && !strings.Contains(word, "'"):
 		return word, nil
 	case d == ini:
 		if raw, err := d.spell(s, word, ""); err == nil && raw == word {
-			return word, nil
+			return s.dialect.grammar().inList(s.aim.key, word), nil
 		}
 	}
 	return "", ofValue(refuse("the word needs quotes, which do not fit into the value there; declare the whole value"))
@@ -94,6 +104,8 @@ func (v wordRow) raw(d *lineFormat, s *sheet, r row, text string) (string, error
 	switch {
 	case v.isDecoded:
 		return d.spell(s, text, s.raw(r))
+	case v.isInner && strings.TrimLeft(v.close, `"'`) == v.close && strings.Contains(text, " "):
+		return "", refuse("the variable there has no quotes; declare the whole of it as a member")
 	case gainsBlank && strings.ContainsAny(text, "\"'\\~"):
 		return "", refuse("the value there has no quotes around the whole of it; declare the whole value")
 	case gainsBlank:
@@ -104,11 +116,18 @@ func (v wordRow) raw(d *lineFormat, s *sheet, r row, text string) (string, error
 
 // rowsFor returns the rows in which w's word counts. A word that must be absent counts in every row of the key.
 func (f lineWords) rowsFor(s *sheet, t target, w Wish) []int {
-	found := f.d.matches(s, t)
-	if w.Absent {
-		return found
+	rows := f.d.matches(s, t)
+	if !w.Absent {
+		rows = f.d.effective(s, t, w, rows)
 	}
-	rows := f.d.effective(s, t, w, found)
+	// A list with systemd's "~" means the opposite, so a word belongs into a list of its own kind.
+	isOpposite := func(i int) bool { return (f.d.wordRowOf(s, s.rows[i], w).sign == "~") != (w.sign == "~") }
+	if alike := slices.DeleteFunc(slices.Clone(rows), isOpposite); w.sign == "~" || (!w.Absent && len(alike) > 0) {
+		rows = alike
+	}
+	if w.Absent {
+		return rows
+	}
 	if n := len(rows); n > 1 && f.d.voids != nil && f.d.voids(s, s.raw(s.rows[rows[n-1]])) {
 		return append(rows[:0:0], rows[n-1])
 	}
@@ -134,7 +153,7 @@ func (f lineWords) holds(s *sheet, t target, w Wish) bool {
 // checkRows returns an error if golem cannot be sure of the words in a row of the key.
 func (f lineWords) checkRows(s *sheet, t target, w Wish) error {
 	for _, i := range f.d.matches(s, t) {
-		if r := s.rows[i]; strings.HasSuffix(f.d.wordRowOf(s, r, w).open, "-") {
+		if r := s.rows[i]; f.d.wordRowOf(s, r, w).sign == "-" {
 			return at(s.text, r.val, "this list names what ssh leaves out of its default; declare the whole value")
 		}
 	}
@@ -155,8 +174,8 @@ func (f lineWords) Put(text []byte, w Wish) ([]byte, json.RawMessage, error) {
 		return nil, nil, err
 	case f.holds(s, t, w):
 		return text, nil, nil
-	case len(f.d.matches(s, t)) == 0:
-		return f.d.Put(text, whole(w, w.Word))
+	case len(f.rowsFor(s, t, w)) == 0:
+		return f.addRow(s, t, w)
 	}
 	if err := f.checkRows(s, t, w); err != nil {
 		return nil, nil, err
@@ -170,6 +189,37 @@ func (f lineWords) Put(text []byte, w Wish) ([]byte, json.RawMessage, error) {
 	}
 	out := m.seal(text)
 	if err := f.d.audit(s, out, t, m.mark, func(after *sheet) bool { return f.holds(after, t, w) }); err != nil {
+		return nil, nil, err
+	}
+	if w.Absent && isAmong(t.key, f.d.grammarOf(s, w).restricts) && f.hasWords(text, w) && !f.hasWords(out, w) {
+		return nil, nil, at(text, m.Ops[0].At, "this is the last word of %s, and without one nothing is restricted; add another word first", t.key)
+	}
+	return out, encode(m), nil
+}
+
+// hasWords reports whether the program reads any word at w's key.
+func (f lineWords) hasWords(text []byte, w Wish) bool {
+	s, t, err := f.d.open(text, w)
+	return err == nil && slices.ContainsFunc(f.d.effective(s, t, w, f.d.matches(s, t)), func(i int) bool {
+		v := f.d.wordRowOf(s, s.rows[i], w)
+		return len(v.split(v.text)) > 0
+	})
+}
+
+// addRow adds a row for w's word.
+func (f lineWords) addRow(s *sheet, t target, w Wish) ([]byte, json.RawMessage, error) {
+	g := f.d.grammarOf(s, w)
+	line := whole(w, w.sign+g.inList(t.key, w.Word))
+	line.Member = len(f.d.matches(s, t)) > 0
+	if !w.extendsVariable() {
+		return f.d.Put(s.text, line)
+	}
+	line.raw = `"$` + t.key + cmp.Or(w.Separator, g.marksOf(t.key), " ") + shellEscaper.Replace(w.Word) + `"`
+	m, out, err := f.d.change(s, t, line)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := f.d.audit(s, out, t, m, func(after *sheet) bool { return f.holds(after, t, w) }); err != nil {
 		return nil, nil, err
 	}
 	return out, encode(m), nil
@@ -198,11 +248,8 @@ func (f lineWords) change(s *sheet, t target, w Wish) (lineWordsMark, error) {
 		if text == v.text {
 			continue
 		}
-		if isEmptied := len(v.split(text)) == 0; isEmptied && (f.d == keyword || isAmong(t.key, g.adds)) {
+		if isEmptied := len(v.split(text)) == 0 && !v.isInner; isEmptied && (f.d == keyword || isAmong(t.key, g.adds)) {
 			gone = slices.Insert(gone, 0, i)
-			if len(gone) == len(rows) && isAmong(t.key, g.restricts) {
-				return m, at(s.text, r.val, "this is the last word of %s, and without one nothing is restricted; add another word first", r.key)
-			}
 			m.Ops = append(m.Ops, s.cutRow(t, gone, i))
 			continue
 		}

@@ -8,10 +8,14 @@ import (
 
 const whiteSpace = " \t\r\n"
 
+// groupSigns may stand before the quotes of a word, as in Samba's @"domain users".
+const groupSigns = "@+&"
+
 // A splitter divides a value into words as its program does, and edits them.
 type splitter struct {
 	marks []string // the separators; " " stands for all white space
 	join  string   // what golem writes before a new word
+	known string   // the separators of the key's dialect, or ""
 	// isKnown is true if the scroll or the dialect names the separator. isGuess is true if the value does not show it either.
 	isKnown, isGuess bool
 	comments         string // the characters that start a comment inside a value of several lines
@@ -27,10 +31,10 @@ type span struct {
 
 // splitterFor returns the splitter of a value. known has the separators of the key's dialect, or is empty.
 func splitterFor(text string, w Wish, known string) splitter {
-	p := splitter{isKnown: true}
+	p := splitter{isKnown: true, known: known}
 	switch {
 	case w.Separator != "":
-		p.marks, p.join = []string{cmp.Or(strings.TrimSpace(w.Separator), " ")}, w.Separator
+		p.marks, p.join = []string{markOf(w.Separator)}, w.Separator
 	case known != "":
 		p.marks, p.join = strings.Split(known, ""), known[:1]
 		if len(known) > 1 && len(strings.Fields(text)) > 1 {
@@ -49,6 +53,11 @@ func splitterFor(text string, w Wish, known string) splitter {
 		p.join += " "
 	}
 	return p
+}
+
+// markOf returns the separator at which a written one splits a value.
+func markOf(separator string) string {
+	return cmp.Or(strings.TrimSpace(separator), onlyLineBreak(separator), " ")
 }
 
 // shownMarks returns the separators that a value of an unknown program shows, or "". A character of the word is none.
@@ -129,12 +138,13 @@ func (p splitter) split(text string) (words []span) {
 		}
 		from := i
 		for i < len(text) && p.markAt(text[i:]) == 0 {
-			i += groupLength(text[i:], i == from || text[i-1] == '=')
+			i += groupLength(text[i:], strings.Trim(text[from:i], groupSigns) == "" || text[i-1] == '=')
 		}
 		word := strings.TrimRight(text[from:i], whiteSpace)
-		found := span{from, from + len(word), withoutQuotes(word)}
-		if literal, ok := readDouble(word); ok && p.hasEscapes {
-			found.word = literal
+		name := strings.TrimLeft(word, groupSigns)
+		found := span{from, from + len(word), word[:len(word)-len(name)] + withoutQuotes(name)}
+		if plain, ok := readDouble(word); ok && p.hasEscapes {
+			found.word = plain
 		}
 		words = append(words, found)
 	}
@@ -211,10 +221,17 @@ func (p splitter) with(text, spelled string, w Wish) string {
 	}
 	after, _ := w.After.(string)
 	before, _ := w.Before.(string)
+	next := -1
 	if i := find(words, after); i >= 0 && after != "" {
 		last = i
 	} else if i := find(words, before); i >= 0 && before != "" {
-		return text[:words[i].from] + spelled + join + text[words[i].from:]
+		next, last = i, i-1
+	}
+	if i := find(words, w.staysLast); w.staysLast != "" && i >= 0 && i <= last {
+		next = i
+	}
+	if next >= 0 {
+		return text[:words[next].from] + spelled + join + text[words[next].from:]
 	}
 	return text[:words[last].to] + join + spelled + text[words[last].to:]
 }
@@ -225,7 +242,9 @@ type wordEdit struct {
 	Dropped []droppedWord `json:"dropped,omitempty"`
 	// Separator is the one that the value had.
 	Separator string `json:"separator,omitempty"`
-	isPlaced  bool   // a value has the wanted word
+	// HasReplaced is true if the wanted word has taken the place of the first dropped word.
+	HasReplaced bool `json:"has_replaced,omitempty"`
+	isPlaced    bool // a value has the wanted word
 }
 
 // A droppedWord is a word that was in a value, with its neighbours there.
@@ -257,7 +276,7 @@ func (e *wordEdit) drop(p splitter, text, spelled string, w Wish) string {
 		if w.Absent || e.isPlaced {
 			text = p.without(text, words, i)
 		} else {
-			text, e.isPlaced = text[:words[i].from]+spelled+text[words[i].to:], true
+			text, e.isPlaced, e.HasReplaced = text[:words[i].from]+spelled+text[words[i].to:], true, true
 		}
 	}
 	return text
@@ -275,14 +294,18 @@ func (e *wordEdit) undo(f Format, text []byte, w Wish) []byte {
 		w.Absent = !w.Absent
 		put(w)
 	}
-	for _, gone := range slices.Backward(e.Dropped) {
-		back := w
-		back.Word, back.Absent, back.After, back.Before = gone.Word, false, gone.Previous, gone.Next
-		if w.Absent {
-			back.Prefix = ""
-		}
-		put(back)
-		w.Prefix = "" // the first word has replaced golem's
+	dropped := e.Dropped
+	restore := func(gone droppedWord) {
+		w.Word, w.Absent, w.After, w.Before = gone.Word, false, gone.Previous, gone.Next
+		put(w)
+	}
+	if e.HasReplaced { // that word was the last with the prefix, and so the one that counted
+		restore(dropped[0])
+		w.staysLast, dropped = dropped[0].Word, dropped[1:]
+	}
+	w.Prefix = ""
+	for _, gone := range slices.Backward(dropped) {
+		restore(gone)
 	}
 	return text
 }
