@@ -141,7 +141,7 @@ func TestSingleWordsOfAValueAreAddedAndRemoved(t *testing.T) {
 	}{
 		{"a kernel parameter", env, grub, Wish{Steps: steps("GRUB_CMDLINE_LINUX"), Word: "nomodeset"}, strings.Replace(grub, "splash", "splash nomodeset", 1), "GRUB_CMDLINE_LINUX=\"quiet nomodeset mine\"\n", "GRUB_CMDLINE_LINUX=\"quiet mine\"\n"},
 		{"one that is there", env, grub, Wish{Steps: steps("GRUB_CMDLINE_LINUX"), Word: "quiet"}, grub, "", ""},
-		{"one that goes", env, grub, Wish{Steps: steps("GRUB_CMDLINE_LINUX"), Word: "quiet", Absent: true}, strings.Replace(grub, "quiet  ", "", 1), "GRUB_CMDLINE_LINUX=\"mine\"\n", "GRUB_CMDLINE_LINUX=\"mine quiet\"\n"},
+		{"one that goes", env, grub, Wish{Steps: steps("GRUB_CMDLINE_LINUX"), Word: "quiet", Absent: true}, strings.Replace(grub, "quiet  ", "", 1), "GRUB_CMDLINE_LINUX=\"mine\"\n", "GRUB_CMDLINE_LINUX=\"quiet mine\"\n"},
 		{"in a key that is not there", env, "A=1\n", Wish{Steps: steps("B"), Word: "quiet"}, "A=1\nB=quiet\n", "A=1\nB=\"quiet mine\"\n", "A=1\nB=\"mine\"\n"},
 		{"in a list with commas", ini, "[s]\ngroups = adm, sudo\n", Wish{Steps: steps("s", "groups"), Word: "www"}, "[s]\ngroups = adm, sudo, www\n", "[s]\ngroups = www, adm\n", "[s]\ngroups = adm\n"},
 		{"with a sign that is said", ini, "[s]\npath = /a\n", Wish{Steps: steps("s", "path"), Word: "/b", Separator: ":"}, "[s]\npath = /a:/b\n", "[s]\npath = /c:/b:/a\n", "[s]\npath = /c:/a\n"},

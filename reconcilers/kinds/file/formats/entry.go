@@ -64,6 +64,7 @@ type Wish struct {
 	fields        map[string]any // the fields of the member to remove, in place of Value
 	lastSeparator string         // for an undo, the separator of a value that may show none now
 	staysLast     string         // for an undo, a word that must stay behind Word
+	wasFirst      bool           // for an undo, Word began the value
 	sign          string         // the sign of a list that the scroll's word began with, like "+"
 	raw           string         // the raw value to write, in place of Value
 	isInverted    bool           // Value is the opposite of the scroll's, for a line with the inverse name

@@ -226,6 +226,8 @@ func (p splitter) with(text, spelled string, w Wish) string {
 		last = i
 	} else if i := find(words, before); i >= 0 && before != "" {
 		next, last = i, i-1
+	} else if w.wasFirst {
+		next, last = 0, -1
 	}
 	if i := find(words, w.staysLast); w.staysLast != "" && i >= 0 && i <= last {
 		next = i
@@ -297,6 +299,7 @@ func (e *wordEdit) undo(f Format, text []byte, w Wish) []byte {
 	dropped := e.Dropped
 	restore := func(gone droppedWord) {
 		w.Word, w.Absent, w.After, w.Before = gone.Word, false, gone.Previous, gone.Next
+		w.wasFirst = gone.Previous == "" && gone.Next != ""
 		put(w)
 	}
 	if e.HasReplaced { // that word was the last with the prefix, and so the one that counted
