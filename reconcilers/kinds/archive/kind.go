@@ -23,7 +23,7 @@ var Kind = port.Kind{
 	Kind: scrolls.Kind{
 		Name: "archive", Version: 1, LabelAttr: "path", Divided: true,
 		Doc: "The files of an archive or of a local directory, put into a directory. The archive is tar, tar.gz, tar.bz2, tar.xz, tar.zst or zip; golem " +
-			"recognizes which by its content. In a zip from Windows, backslashes separate directories. NAME in the key is the name of the source.\n\n" +
+			"recognizes which by its content. In a zip from Windows, backslashes separate directories, and a name that is not UTF-8 is read as CP437. NAME in the key is the name of the source.\n\n" +
 			"A single file that ends in `.gz`, `.bz2`, `.xz` or `.zst` is unpacked under the source's name, without that ending. It gets " +
 			"the mode 0644, or 0755 if it is an ELF program or begins with `#!`. If the source is private and outside the scroll's " +
 			"directories, only the owner may read the file.\n\n" +
