@@ -48,13 +48,14 @@ func TestAServiceNeedsEveryPathThatSystemdDoesNotCreate(t *testing.T) {
 	t.Parallel()
 	m := machine.Boot(t)
 	const dropIn = "/etc/systemd/system/app.service.d/more.conf"
+	const mayWait = `policy { ignore_checks = ["effect:app"] }` + "\n"
 	serve(m, "app.service", sleeps, "RuntimeDirectory=app")
 	for _, settings := range []string{"EnvironmentFile=/etc/ap.env\nEnvironmentFile=-/etc/other.env", "StateDirectory=app\nWorkingDirectory=/var/lib/ap"} {
-		declare(m, file(dropIn, "[Service]\n"+settings+"\n"))
+		m.Declare(mayWait + file(dropIn, "[Service]\n"+settings+"\n"))
 		harness.SaysAll(t, m.ApplyFails(3), "start:app.service", "does not exist")
 	}
 	for _, settings := range []string{"StateDirectory=app/data\nWorkingDirectory=/var/lib/app/", "LogsDirectory=app\nWorkingDirectory=/var/log/app"} {
-		declare(m, file(dropIn, "[Service]\nType=exec\n"+settings+"\n"))
+		m.Declare(mayWait + file(dropIn, "[Service]\nType=exec\n"+settings+"\n"))
 		m.Apply()
 		m.Must("systemctl", "restart", "app")
 	}
