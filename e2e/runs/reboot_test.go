@@ -54,7 +54,8 @@ const triesOnce = "policy {\n  retry { max_attempts = 1 }\n}\n"
 // app is a service that a version "bad" keeps from starting. The scroll does not restart it, so only a boot shows that.
 func app(m *machine.Machine) (scroll func(version string) string) {
 	m.Write("/etc/app.conf", "old\n")
-	m.Unit("app.service", "[Service]\nExecStart=/bin/sh -c '! grep -q bad /etc/app.conf && exec sleep infinity'\n[Install]\nWantedBy=multi-user.target\n")
+	m.Write("/opt/app.sh", "! grep -q bad /etc/app.conf && exec sleep infinity\n") // golem cannot know of this file's reader
+	m.Unit("app.service", "[Service]\nExecStart=/bin/sh /opt/app.sh\n[Install]\nWantedBy=multi-user.target\n")
 	m.Must("systemctl", "enable", "--now", "app.service")
 	return func(version string) string { return `file "/etc/app.conf" { content = "` + version + `\n" }` + "\n" }
 }

@@ -337,7 +337,8 @@ func (m *Monitor) Result(ctx context.Context, isRolledBack bool) (r Result) {
 			s := m.skipped[i]
 			p.Needs, p.At, p.ReloadSkipped = s.Needs, max(p.At, s.At), s.ReloadSkipped
 			p.Objection, p.Obstacle, p.isUnreadable = s.Objection, s.Obstacle, s.isUnreadable
-			p.IsDoubtful = p.IsDoubtful && p.Objection+p.Obstacle == "" // the server itself has spoken
+			hasSpoken := p.Objection+p.Obstacle != ""
+			p.IsDoubtful = !hasSpoken && (p.IsDoubtful || p.mayBeOtherProgram)
 		}
 		if !m.isLoaded(p) && !slices.ContainsFunc(zones, p.isSameFile) {
 			unloaded = append(unloaded, p)

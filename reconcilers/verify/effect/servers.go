@@ -11,14 +11,12 @@ import (
 	"golem/reconcilers/port/triggers"
 )
 
-// A reloadKind says what a server's reload does.
+// A reloadKind says what a server's reload does. The zero value may disturb clients, so only a written trigger asks for that reload.
 type reloadKind int
 
 const (
-	// unknownReload may disturb clients, so only a written trigger asks for it.
-	unknownReload reloadKind = iota
 	// wholeReload loads every setting, and disturbs no client. golem asks for it without a trigger.
-	wholeReload
+	wholeReload reloadKind = iota + 1
 	// partialReload is as harmless, but some settings count only at a start.
 	partialReload
 	// unreliableReload loads only some files, so golem advises a restart.

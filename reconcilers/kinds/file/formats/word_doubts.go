@@ -120,7 +120,7 @@ func (d *lineFormat) placeDoubt(s *sheet, t target, out []byte, w Wish) *Doubt {
 
 // twinDoubt doubts an absent word that still counts: in another spelling, or in a Match block. A written separator asks for
 // exactly this word, at exactly this key.
-func (d *lineFormat) twinDoubt(s *sheet, t target, out []byte, w Wish) *Doubt {
+func (d *lineFormat) twinDoubt(_ *sheet, t target, out []byte, w Wish) *Doubt {
 	if w.Word == "" || !w.Absent || w.Separator != "" {
 		return nil
 	}
