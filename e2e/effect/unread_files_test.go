@@ -11,15 +11,15 @@ import (
 	"golem/e2e/steady"
 )
 
-// listUnread restarts the host's servers, and prints the small text files in /etc that none of them has opened. Systemd and the
-// network have loaders of their own.
+// listUnread restarts the host's servers, and prints the small text files in /etc that none of them has opened. Systemd, the
+// network and the aliases have loaders of their own.
 const listUnread = `servers="nginx postgresql postfix@- cron ssh shop systemd-journald"
 find /etc -type f -exec touch -a -d 2001-01-01 {} +
 systemctl daemon-reload; systemctl restart $servers; sleep 1
-find /etc -type f -atime +365 -size -16k -size +0 ! -path '/etc/systemd/*' ! -path '/etc/network/*' | sort | xargs grep -Il .`
+find /etc -type f -atime +365 -size -16k -size +0 ! -path '/etc/systemd/*' ! -path '/etc/network/*' ! -path /etc/aliases | sort | xargs grep -Il .`
 
 // readAtEachUse are files that the servers open, and that need no reload.
-var readAtEachUse = strings.Fields(`/etc/hosts /etc/nsswitch.conf /etc/services /etc/crontab /etc/aliases /etc/pam.d/sshd /etc/motd
+var readAtEachUse = strings.Fields(`/etc/hosts /etc/nsswitch.conf /etc/services /etc/crontab /etc/pam.d/sshd /etc/motd
 /etc/security/limits.conf /etc/logrotate.d/nginx /etc/issue.net /etc/hosts.allow`)
 
 func TestAFileThatNoServiceLoadsCausesNoReloadAndNoRefusal(t *testing.T) {

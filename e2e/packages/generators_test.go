@@ -41,7 +41,7 @@ command "trust" {
 		rule("AfterAPackageWent", func(t *testing.T, m *machine.Machine, addOther string) {
 			m.Repo(machine.Package{Name: "truster", Postinst: "real-update\n", Postrm: "real-update\n"})
 			file, _, _ := strings.Cut(scroll, "command ")
-			m.Declare(file + aptBlock("truster", false))
+			m.Declare(strings.Replace(file, "policy {", "policy {\nignore_checks = [\"effect:*\"]\n", 1) + aptBlock("truster", false))
 			m.Apply()
 			m.Sh(addOther)
 			harness.Says(t, machine.PlanSection(m.Destroy().Stdout, "Generated files"), caBundle)

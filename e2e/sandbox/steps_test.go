@@ -32,7 +32,11 @@ func TestAnOrdinaryUserTestsAScroll(t *testing.T) {
 	w.rule(t, "AChangeThatIsNotInEffectFailsAndPackagesAreKept", func(t *testing.T) {
 		downloads := w.Downloads.Load()
 		w.declare(hurried + `apt "nginx-light" {}
-file "/etc/nginx/conf.d/site.conf" { content = "server { listen 8080; }\n" }`)
+file "/etc/nginx/conf.d/site.conf" { content = "server { listen 8080; }\n" }
+command "loads nothing" {
+  run          = ["true"]
+  triggered_by = ["/etc/nginx"]
+}`)
 		harness.SaysAll(t, w.test(3), "from the cache", "a change is not in effect", "reload_on", "at the step apply")
 		if downloads == 0 || w.Downloads.Load() != downloads {
 			t.Errorf("the first test downloaded %d packages, and both %d", downloads, w.Downloads.Load())

@@ -75,7 +75,7 @@ policy {
 	const monitor = "check \"command\" {\n run = [\"sh\", \"-c\", \"! grep 2.66 /var/lib/bind/db.signed.lan\"]\n monitor = true\n}"
 	declare("signed.lan", signed, 8, "192.0.2.17", "")
 	m.Apply()
-	m.Write("/root/other/main.hcl", monitor)
+	m.Write("/root/other/main.hcl", `file "/srv/other" { content = "" }`+"\n"+monitor)
 	m.Golem(0, "apply", "--auto-approve", "/root/other")
 	declare("signed.lan", signed, 9, "192.0.2.66", "")
 	want("a run that left the host worse", m.ApplyFails(3), "signed.lan", "192.0.2.66", raise)
