@@ -59,7 +59,8 @@ func (e *engine) reportEffects(ctx context.Context) {
 	r.NotInEffect = append(r.NotInEffect, result.NotInEffect...)
 	e.reportLeftTriggers(context.WithoutCancel(ctx))
 	e.dropQueuedFindings(context.WithoutCancel(ctx))
-	r.mustBeInEffect = !e.Destroy && (e.Back != nil || e.plan.Forecast().HasScroll) && e.plan.Upgrade == nil
+	isApplyOrRollback := !e.Destroy && (e.Back != nil || e.plan.Forecast().HasScroll)
+	r.mustBeInEffect = isApplyOrRollback && e.plan.Upgrade == nil
 	r.LoggedErrors, r.Ports = result.LoggedErrors, result.Ports
 	if result.PendingChanged {
 		e.writer.enqueue(func(tx *state.Tx) error { return state.NotInEffectRow.SetText(tx, result.Pending) })

@@ -206,7 +206,8 @@ func (x *executor) skipForFailedNeeds(ctx context.Context, leaf *plan.Leaf, fail
 // mustRun reports whether the executor has to run a leaf. A leaf that depends on others runs even if its only work is
 // removals postponed to the cleanup, because a failed dependency must cancel those removals.
 func mustRun(p *plan.Plan, leaf *plan.Leaf) bool {
-	return hasTriggersOrChecks(p, leaf.Path) || sharesChangingKey(p, leaf) || hasNewSource(p, leaf) ||
+	hasWorkWithoutStep := hasTriggersOrChecks(p, leaf.Path) || sharesChangingKey(p, leaf) || hasNewSource(p, leaf)
+	return hasWorkWithoutStep ||
 		slices.ContainsFunc(leaf.Turns, func(t *port.Turn) bool { return t.Step != nil || (t.Postpone && len(leaf.Needs) > 0) })
 }
 

@@ -48,7 +48,8 @@ func (pl *planner) leafThatReloads(t Trigger) string {
 	}
 	for _, written := range p.Triggers {
 		isLater := !written.IsInferred && written.Resource == t.Resource && indexOf(written.Leaf) > indexOf(t.Leaf)
-		if isLater && !written.Left && len(p.ChecksOf(t.Leaf)) == 0 && pl.isRequested(written) {
+		mayWait := isLater && len(p.ChecksOf(t.Leaf)) == 0
+		if mayWait && !written.Left && pl.isRequested(written) {
 			return written.Leaf
 		}
 	}
@@ -99,7 +100,8 @@ func (p *Plan) AddTriggerFor(need effect.Need) Trigger {
 func (pl *planner) restoreInferred(d state.Due) {
 	var body dueBody
 	at, isInRun := pl.leafIndex[d.Leaf]
-	if isInRun && !pl.plan.Leaves[at].Gone && json.Unmarshal(d.Body, &body) == nil && body.Inferred != nil {
+	stays := isInRun && !pl.plan.Leaves[at].Gone
+	if stays && json.Unmarshal(d.Body, &body) == nil && body.Inferred != nil {
 		pl.plan.addInferred(pl.plan.triggerFor(d.Leaf, []string{body.Resource}, port.Trigger{Action: body.Inferred.Action, On: body.Inferred.On}))
 	}
 }

@@ -69,7 +69,8 @@ func (r *hostRunner) Status(h *hostRun) rollout.Status {
 // isOnlyWorseUndo reports whether a destroy or a rollback has made all its changes, and has only broken a check or is not in effect.
 func (f *Fleet) isOnlyWorseUndo(t *target) bool {
 	hasOtherError := t.err != nil || len(t.postRunErrors) > 0
-	return f.Command.IsUndo && (t.applyOutcome.isOnlyWorse() || t.applyOutcome.isOnlyNotInEffect()) && !hasOtherError
+	hasMadeAllChanges := t.applyOutcome.isOnlyWorse() || t.applyOutcome.isOnlyNotInEffect()
+	return f.Command.IsUndo && hasMadeAllChanges && !hasOtherError
 }
 
 // MayHaveChanged implements rollout.Hosts.

@@ -25,7 +25,8 @@ import (
 // writeStamp records the run's result for golem status, in a small file beside the journal. Runs that were refused or
 // had nothing to do leave no revision, so the journal alone is not enough.
 func (r *runner) writeStamp(ctx context.Context, runErr error) {
-	if r.report != nil && errors.Is(runErr, command.ExitPartial) && (r.report.IsOnlyStillBroken() || r.report.IsOnlyNotInEffect()) {
+	isInStatus := r.report != nil && (r.report.IsOnlyStillBroken() || r.report.IsOnlyNotInEffect())
+	if isInStatus && errors.Is(runErr, command.ExitPartial) {
 		runErr = nil // golem status asks those checks and services itself
 	}
 	if !r.affectsStatus(runErr) {

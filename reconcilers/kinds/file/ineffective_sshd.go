@@ -147,7 +147,8 @@ func strandedSetting(w *port.World, g *scrolls.Glyph, config sshd.Config, first 
 	text := edit.DeclaredText(g)
 	isAppended := g.Kind != FileKind.Name && g.Attrs["before"] == nil && g.Attrs["after"] == nil && g.Attrs["match"] == nil
 	isIndented := g.Attrs["indent"] != nil || strings.TrimLeft(text, " \t") != text
-	if !isAppended || isIndented || first.IsForAll() || config.AppliesToAll(first) {
+	mayBeMeant := !isAppended || isIndented
+	if mayBeMeant || first.IsForAll() || config.AppliesToAll(first) {
 		return h, false
 	}
 	own := sshd.ParseLines(text)

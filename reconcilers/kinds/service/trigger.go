@@ -12,7 +12,8 @@ import (
 
 // leaves reports whether this run removes a glyph from the scroll.
 func leaves(w *port.World, g *scrolls.Glyph) bool {
-	return (w.Located || w.Applying) && w.InForce(g.Key) == nil && !triggers.IsInferred(g)
+	knowsScroll := w.Located || w.Applying
+	return knowsScroll && w.InForce(g.Key) == nil && !triggers.IsInferred(g)
 }
 
 // Foretell is a part of the port.ResourceType. It plans a reload or restart only for a unit that will be running.

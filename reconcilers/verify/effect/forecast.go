@@ -4,14 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
-	"golem/internal/pattern"
-	"golem/reconcilers/host"
-	"golem/reconcilers/host/replace"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/triggers"
 	"golem/reconcilers/system/systemd"
@@ -93,28 +89,6 @@ func (f *Forecast) AddTurn(t *port.Turn) {
 	f.compareVersions(t)
 }
 
-// compareVersions records whether the file that t changes needs a restart, although its reader can reload, or the reverse.
-func (f *Forecast) compareVersions(t *port.Turn) {
-	if !t.Acts || !isSettingsTurn(t) {
-		return
-	}
-	file, r := t.Resource, t.Replacement
-	if host.HoldsUnits(file) {
-		recordHarmless(f.needsNoRestart, file, differOnlyIn(managerSetting(), f.host, r))
-	} else if slices.ContainsFunc(knownServers, func(s knownServer) bool { return s.hasInDir(file) }) {
-		recordHarmless(f.onlyComments, file, differOnlyIn(comment(), f.host, r))
-	}
-	if setting := changedStartOnly(f.host, file, r.From, r.To); setting != "" {
-		f.startOnly[file] = setting
-	}
-}
-
-// recordHarmless records whether all changes of a file so far are harmless.
-func recordHarmless(byFile map[string]bool, file string, isHarmless bool) {
-	wasHarmless, isRepeated := byFile[file]
-	byFile[file] = (wasHarmless || !isRepeated) && isHarmless
-}
-
 // AddTrigger records a reload, restart or command that a change will trigger. effect is nil for a command.
 func (f *Forecast) AddTrigger(g *scrolls.Glyph, effect *port.UnitEffect) {
 	f.addHandler(g, "run")
@@ -141,7 +115,8 @@ func (f *Forecast) Findings(ctx context.Context, w *port.World) (all []Finding, 
 	if len(f.changes)+len(f.omissions) > 0 {
 		pending := slices.DeleteFunc(f.pendingFiles(f.verifiedEarlier(ctx, w)), func(p Pending) bool {
 			isUnknown := p.change.to == unknownVersion
-			return isUnknown || f.isLoaded(p) || f.isInEffectAlready(w, p) || systemd.RemovedWith(w, p.Unit) != ""
+			needsNoLoad := f.isInEffectAlready(w, p) || systemd.RemovedWith(w, p.Unit) != ""
+			return isUnknown || needsNoLoad || f.isLoaded(p)
 		})
 		f.refuseUnloaded(w, pending)
 		all = f.advise(w, pending, "%s reads %s, but this run does not %s it afterwards.", func(Pending) bool { return f.HasScroll })
@@ -189,19 +164,8 @@ func (l *timeline) advise(w *port.World, pending []Pending, format string, canTr
 // failsRun reports whether a file that is not in effect after the run makes the run exit 3. A trigger that the user has left
 // out of the run, or that another scroll has, is no surprise. Nor is the old setting of a glyph that has left.
 func (l *timeline) failsRun(w *port.World, p Pending) bool {
-	isExpected := (p.RemovedFrom != "" && !l.isRollback) || (!p.Fired && (p.hasAppliedTrigger(w, l.lineage) || l.hasUnitTrigger(p)))
+	hasLeft := p.RemovedFrom != "" && !l.isRollback
+	awaitsOwnTrigger := !p.Fired && (p.hasAppliedTrigger(w, l.lineage) || l.hasUnitTrigger(p))
+	isExpected := hasLeft || awaitsOwnTrigger
 	return p.isCertain() && !isExpected
-}
-
-// managerSetting matches the lines of a unit file that concern only systemd, and not the running process.
-var managerSetting = pattern.Of(`(?m)^(\s*#.*\n)*\s*(\[\w+\]|(Description|Documentation|Wants|Requires|After|Before|PartOf|BindsTo|Conflicts|` +
-	`On(Failure|Success)|WantedBy|RequiredBy|(Condition|Assert|StartLimit|Restart|Timeout)\w*|SuccessExitStatus|Kill(Mode|Signal)|` +
-	`Memory(Max|High|Low|Min|Limit)|CPU(Quota|Weight)|TasksMax|Exec(Condition|StartPre|StartPost|Reload|Stop|StopPost))\s*=.*)$`)
-
-// differOnlyIn reports whether the two versions of a file differ only in blanks, and in the lines that a pattern matches.
-func differOnlyIn(lines *regexp.Regexp, h *host.Host, r *replace.Replacement) bool {
-	settings := func(text string) []string { return strings.Fields(lines.ReplaceAllString(text, "")) }
-	before, knowsBefore := contentOf(h, r.Path, r.From)
-	after, knowsAfter := contentOf(h, r.Path, r.To)
-	return knowsBefore && knowsAfter && slices.Equal(settings(before), settings(after))
 }

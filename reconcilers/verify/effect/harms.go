@@ -76,7 +76,8 @@ func (f *Forecast) staysUnloaded(w *port.World, p Pending) bool {
 // mayBeLoadedBy reports whether a command runs after the file's change, and looks like a reload or names the service.
 func (p Pending) mayBeLoadedBy(c command) bool {
 	name, _ := splitUnit(p.Unit)
-	return c.at > p.At && p.Unit != "" && (reloadCommand().MatchString(c.line) || slices.Contains(strings.Fields(c.line), name))
+	mayReload := reloadCommand().MatchString(c.line) || slices.Contains(strings.Fields(c.line), name)
+	return c.at > p.At && p.Unit != "" && mayReload
 }
 
 // hasUnitTrigger reports whether a written trigger of a file's service covers the file, and would load it.

@@ -62,7 +62,7 @@ func (f *Forecast) needsOf(ctx context.Context, w *port.World, c change, before 
 	if readers := f.readers().readersOfChange(c); len(readers) > 0 {
 		for _, p := range f.pendingOf(c, before, readers, f.verifiedEarlier(ctx, w)) {
 			willRun, isPlanned := systemd.Planned(w, p.Unit)
-			if p.reloadsHarmlessly() && f.lacksTrigger(w, p) && (willRun || !isPlanned) {
+			if isStopped := isPlanned && !willRun; !isStopped && p.reloadsHarmlessly() && f.lacksTrigger(w, p) {
 				needs = append(needs, p.need(reload))
 			}
 		}
@@ -160,7 +160,8 @@ func (m *Monitor) Infer(ctx context.Context) (needs []Need) {
 	}
 	unloaded := slices.DeleteFunc(m.pendingFiles(m.earlier), func(p Pending) bool {
 		isWritten := p.change.to != "" && p.change.cause != byRemoval
-		return !isWritten || !isNew(p.Unit) || !m.lacksTrigger(m.world, p) || m.isLoaded(p)
+		isForNewService := isWritten && isNew(p.Unit)
+		return !isForNewService || !m.lacksTrigger(m.world, p) || m.isLoaded(p)
 	})
 	for _, p := range stillPending(ctx, m.world, unloaded) {
 		needs = append(needs, p.need(p.firstAction()))

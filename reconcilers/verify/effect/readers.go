@@ -108,7 +108,8 @@ func (x *readerIndex) readersOf(file string) (all []reader) {
 // loads reports whether a file is among the settings that a service loads.
 func (x *readerIndex) loads(s *service, file string) bool {
 	hasSettings := len(s.arguments) > 0 || knownServerOf(s.ID).settings != ""
-	return hasSettings && !s.isUmbrella() && s.mayRead(file) && x.settingsOf(s).has(file)
+	mayLoad := hasSettings && !s.isUmbrella() && s.mayRead(file)
+	return mayLoad && x.settingsOf(s).has(file)
 }
 
 // isUmbrella reports whether the service only stands for its instances, as postgresql does.
@@ -129,7 +130,8 @@ var mainSettings = pattern.Of(`^/etc/(?:[^/]+/)?([^/]+)\.(?:conf|cfg|ini|ya?ml|t
 func (s *service) isNamedLike(file string) bool {
 	name := mainSettings().FindStringSubmatch(file)
 	isDaemonsFile := systemdSettings().MatchString(file) && path.Ext(file) == ".conf"
-	return isDaemonsFile || (name != nil && s.hasName(name[1]) && !host.Beneath(s.File, "/etc"))
+	isPackagesFile := name != nil && s.hasName(name[1]) && !host.Beneath(s.File, "/etc")
+	return isDaemonsFile || isPackagesFile
 }
 
 func matcherOf(file string) func(pattern string) bool {

@@ -97,7 +97,8 @@ var settingsElsewhere = pattern.Of(`(\.conf|[./]env(ironment)?)$`)
 func mayBeRead(file string) bool {
 	isAuthority := host.Beneath(file, caDir) && subsystemOf(file) != nil
 	mayBeIncluded := settingsElsewhere().MatchString(file) || isZoneFile(file)
-	return host.Beneath(file, "/etc") || isAuthority || isCertificate(file) || mayBeIncluded
+	isForTLS := isAuthority || isCertificate(file)
+	return host.Beneath(file, "/etc") || isForTLS || mayBeIncluded
 }
 
 // changedKey picks the glyph to name in a warning about t. It prefers a changed glyph that stays declared.
@@ -256,7 +257,7 @@ func (l *timeline) pendingOf(c change, before string, readers []reader, earlier 
 		hasMissedEdit := at < 0 && p.Needs == restart && r.ID != "" && c.editedAt.After(startTimeOf(l.host, r.ID))
 		isByOwnTool := c.to == "" && !r.hasProcess // a command like `ufw allow` also applies its change
 		isUnchanged := isRestored || hasMissedEdit || isByOwnTool
-		if !isUnchanged && !changesNoSetting && !l.mayWait(p) && !l.isOmitted(p) {
+		if isInEffect := isUnchanged || changesNoSetting; !isInEffect && !l.mayWait(p) && !l.isOmitted(p) {
 			all = append(all, p)
 		}
 	}

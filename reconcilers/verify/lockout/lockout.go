@@ -158,7 +158,8 @@ func (s subsystem) isChangedBy(t *port.Turn) bool {
 		return s.name == "the network"
 	}
 	part := t.Step.Glyphs[0]
-	return s.hasPath(t.Resource) || slices.ContainsFunc(t.Touches, s.hasPath) || s.isNamedBy(part.New) || s.isNamedBy(part.Old)
+	changesPath := s.hasPath(t.Resource) || slices.ContainsFunc(t.Touches, s.hasPath)
+	return changesPath || s.isNamedBy(part.New) || s.isNamedBy(part.Old)
 }
 
 func (s subsystem) hasPath(file string) bool {

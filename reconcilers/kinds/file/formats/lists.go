@@ -116,7 +116,8 @@ func (e Editor) joined(w Wish) (any, error) {
 	if isAmong(key, g.single) {
 		marks = cmp.Or(marks, " ")
 	}
-	if marks == "" || marks == "\n" || (e.lines == keyword && marks == " ") {
+	isOwnSeparator := marks == "\n" || (e.lines == keyword && marks == " ")
+	if marks == "" || isOwnSeparator {
 		return w.Value, nil
 	}
 	words := make([]string, len(list))

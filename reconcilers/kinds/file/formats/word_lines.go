@@ -191,7 +191,8 @@ func (f lineWords) Put(text []byte, w Wish) ([]byte, json.RawMessage, error) {
 	if err := f.d.audit(s, out, t, m.mark, func(after *sheet) bool { return f.holds(after, t, w) }); err != nil {
 		return nil, nil, err
 	}
-	if w.Absent && isAmong(t.key, f.d.grammarOf(s, w).restricts) && f.hasWords(text, w) && !f.hasWords(out, w) {
+	shortensRestriction := w.Absent && isAmong(t.key, f.d.grammarOf(s, w).restricts)
+	if shortensRestriction && f.hasWords(text, w) && !f.hasWords(out, w) {
 		return nil, nil, at(text, m.Ops[0].At, "this is the last word of %s, and without one nothing is restricted; add another word first", t.key)
 	}
 	return out, encode(m), nil
