@@ -40,7 +40,9 @@ func serversAt(t *testing.T, services string, files map[string]string) *host.Hos
 }
 
 func TestOnlyTheFilesThatAServerIncludesAreCertain(t *testing.T) {
-	h := serversAt(t, "nginx apache2 named mariadb dnsmasq shop rsyslog ntpd", map[string]string{
+	h := serversAt(t, "nginx apache2 named mariadb dnsmasq shop rsyslog ntpd own", map[string]string{
+		"/var/lib/dpkg/status":             "Package: ntp\nConffiles:\n /etc/ntpd.conf 0\n",
+		"/var/lib/dpkg/info/ntp.list":      "/lib/systemd/system/ntpd.service\n",
 		"/etc/nginx/nginx.conf":            "include /etc/nginx/sites-enabled/*;\n# include /etc/nginx/old/*;\nauth_basic_user_file /etc/nginx/users;\n",
 		"/etc/nginx/sites-enabled/a":       "-> ../sites-available/a",
 		"/etc/nginx/sites-available/a":     "server { listen 80; include snippets/used.conf; } # include snippets/unused.conf;\ninclude /etc/nginx/sites-enabled/a;\n",
@@ -68,6 +70,7 @@ func TestOnlyTheFilesThatAServerIncludesAreCertain(t *testing.T) {
 		"reload shop":     "/etc/shop/extra.ini",
 		"restart shop":    "/opt/shop/.env",
 		"reload? shop":    "/etc/shop/other.ini",
+		"reload? own":     "/etc/own.conf",
 		"reload ntpd":     "/etc/ntpd.conf",
 		"": "/etc/nginx/old/z /etc/nginx/snippets/unused.conf /etc/nginx/sites-available/b /etc/nginx/notes.txt /etc/apache2/conf-enabled/a.txt " +
 			"/etc/bind/db.unused /var/cache/bind/db.unused /etc/mysql/conf.d/mysql.cnf /etc/dnsmasq.d/README /etc/dnsmasq.d/office.dpkg-old",

@@ -338,7 +338,7 @@ func (m *Monitor) Result(ctx context.Context, isRolledBack bool) (r Result) {
 			p.Needs, p.At, p.ReloadSkipped = s.Needs, max(p.At, s.At), s.ReloadSkipped
 			p.Objection, p.Obstacle, p.isUnreadable = s.Objection, s.Obstacle, s.isUnreadable
 			hasSpoken := p.Objection+p.Obstacle != ""
-			p.IsDoubtful = !hasSpoken && (p.IsDoubtful || p.mayBeOtherProgram)
+			p.IsDoubtful = !hasSpoken && (p.IsDoubtful || !m.readers().isOwnFile(p.Unit, p.Path))
 		}
 		if !m.isLoaded(p) && !slices.ContainsFunc(zones, p.isSameFile) {
 			unloaded = append(unloaded, p)

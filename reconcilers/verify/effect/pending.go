@@ -53,16 +53,12 @@ type Pending struct {
 
 	change         change // the zero value for a change of an earlier run
 	advisesRestart bool
-	// mayBeOtherProgram is true if the unit comes from no package, and its command line lacks the file. A reload that skips the file then
-	// proves nothing.
-	mayBeOtherProgram bool
-	startOnly         string // a changed setting that a reload does not apply
-	isUnreadable      bool   // the obstacle is the file's permissions
+	startOnly      string // a changed setting that a reload does not apply
+	isUnreadable   bool   // the obstacle is the file's permissions
 }
 
 func newPending(c change, r reader, all []reader) Pending {
 	p := Pending{Key: c.key, Path: c.path, At: c.at, Unit: r.ID, Leaders: r.leaders(), Needs: r.needs, IsDoubtful: !r.isCertain, change: c}
-	p.mayBeOtherProgram = host.Beneath(r.File, "/etc") && !slices.Contains(r.arguments, c.path)
 	for _, other := range all {
 		if r.isGuess && other.ID != r.ID {
 			p.Others = append(p.Others, other.ID)

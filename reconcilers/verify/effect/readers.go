@@ -99,7 +99,7 @@ func (x *readerIndex) readersOf(file string) (all []reader) {
 	for _, s := range guesses {
 		mayRead := s.hasProcess || (!anyHasProcess && !s.isUmbrella())
 		if mayRead && !x.settingsOf(s).rulesOut(file) {
-			all = append(all, reader{service: s, needs: s.actionFor(file), isGuess: true, isCertain: s.hasProcess && s.isNamedLike(file)})
+			all = append(all, reader{service: s, needs: s.actionFor(file), isGuess: true, isCertain: s.hasProcess && x.isMainSettings(s, file)})
 		}
 	}
 	return all
@@ -126,12 +126,27 @@ func (s *service) actionFor(file string) string {
 // mainSettings captures the name in a path like /etc/NAME.conf or /etc/NAME/NAME.yml.
 var mainSettings = pattern.Of(`^/etc/(?:[^/]+/)?([^/]+)\.(?:conf|cfg|ini|ya?ml|toml|json)$`)
 
-// isNamedLike reports whether a file is, by its name, the main settings of a package's service or of one of systemd's daemons.
-func (s *service) isNamedLike(file string) bool {
+// isMainSettings reports whether a file is, by its name, the main settings of a package's service or of one of systemd's daemons.
+func (x *readerIndex) isMainSettings(s *service, file string) bool {
 	name := mainSettings().FindStringSubmatch(file)
 	isDaemonsFile := systemdSettings().MatchString(file) && path.Ext(file) == ".conf"
-	isPackagesFile := name != nil && s.hasName(name[1]) && !host.Beneath(s.File, "/etc")
-	return isDaemonsFile || isPackagesFile
+	return isDaemonsFile || (name != nil && s.hasName(name[1]) && x.isOwnFile(s.ID, file))
+}
+
+// isOwnFile reports whether a unit's command line names a file, or the unit comes with the package that owns the file's directory.
+// Any other unit may be another program than its name says.
+func (x *readerIndex) isOwnFile(unit, file string) bool {
+	namesFile := func(s *service) bool { return s.ID == unit && slices.Contains(s.arguments, file) }
+	isUnit := func(s *service) bool { return s.ID == unit }
+	return slices.ContainsFunc(x.services, namesFile) || (host.Beneath(file, "/etc") && slices.ContainsFunc(x.ofPackage(topOf(file)), isUnit))
+}
+
+// ofPackage is servicesOfPackage, which it asks once for each path.
+func (x *readerIndex) ofPackage(top string) []*service {
+	if _, isKnown := x.byPackage[top]; !isKnown {
+		x.byPackage[top] = x.servicesOfPackage(top)
+	}
+	return x.byPackage[top]
 }
 
 func matcherOf(file string) func(pattern string) bool {
@@ -198,10 +213,7 @@ func (x *readerIndex) guessReaders(file string) []*service {
 	if found := x.filter(func(s *service) bool { return s.namesDirOf(file) }); len(found) > 0 {
 		return found
 	}
-	if _, isKnown := x.byPackage[top]; !isKnown {
-		x.byPackage[top] = x.servicesOfPackage(top)
-	}
-	return slices.DeleteFunc(slices.Clone(x.byPackage[top]), func(s *service) bool { return !s.mayRead(file) })
+	return slices.DeleteFunc(slices.Clone(x.ofPackage(top)), func(s *service) bool { return !s.mayRead(file) })
 }
 
 func (s *service) hasName(name string) bool {
