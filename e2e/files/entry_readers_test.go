@@ -259,7 +259,7 @@ func TestEveryReaderReadsWhatWasDeclared(t *testing.T) {
 		read[i] = reads(m, r)
 	}
 	var scroll strings.Builder
-	scroll.WriteString("policy { ignore_checks = [\"effect:*\"] }\n") // the test itself asks each reader
+	scroll.WriteString(readersAreAsked)
 	for n := range most {
 		for i, r := range readers {
 			if n < len(r.edits) {
@@ -294,13 +294,16 @@ func TestEveryReaderReadsWhatWasDeclared(t *testing.T) {
 		"line \"x\" {\n  path = \"/etc/unbound/app.conf\"\n  line = \"no-such-option: 1\"\n  validate = [\"unbound-checkconf\", \"%s\"]\n}\n",
 		"line \"x\" {\n  path = \"/etc/gitconfig\"\n  line = \"[broken\"\n  validate = [\"git\", \"config\", \"--list\", \"--file\", \"%s\"]\n}\n",
 	} {
-		m.Declare(bad)
+		m.Declare(readersAreAsked + bad)
 		harness.Says(t, m.Golem(3, "apply", "--auto-approve", machine.Site).Stdout, "validate")
 		if diff := harness.Difference(found, prints()); diff != "" {
 			t.Errorf("after what was refused:\n%s", diff)
 		}
 	}
 }
+
+// readersAreAsked heads a scroll whose files no service loads: the test itself asks each reader.
+const readersAreAsked = "policy { ignore_checks = [\"effect:*\"] }\n"
 
 // reads is what a program reads of its file, a line each, blank ones left out.
 func reads(m *machine.Machine, r readFile) []string {

@@ -193,7 +193,7 @@ func testTextsStayTexts(t *testing.T, m *machine.Machine) {
 	if said := m.Golem(1, "plan", machine.Site).Stderr; strings.Count(said, "Value cannot be written in this file format") != cannot {
 		t.Errorf("of %d allTexts that cannot be held the plan says\n%s", cannot, said)
 	}
-	m.Declare(scroll.String())
+	m.Declare(readersAreAsked + scroll.String())
 	m.Apply()
 	harness.Says(t, m.Plan(), "No changes.")
 	asked := valueReaders
