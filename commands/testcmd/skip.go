@@ -50,6 +50,7 @@ func removeUnsupported(scroll *scrolls.Scroll) []skipped {
 			isSkipped := s.record(g.Key.Typed(), s.whySkipGlyph(leaf, g))
 			if isSkipped {
 				s.glyphs = append(s.glyphs, g)
+				scroll.Skipped = append(scroll.Skipped, scrolls.Skipped{Kind: g.Kind, Name: g.Key.Parts()[0]}) // a trigger may name the glyph
 			}
 			return isSkipped
 		})

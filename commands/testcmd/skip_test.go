@@ -60,3 +60,13 @@ scroll "other" {
 		t.Errorf("%q are left, want %q; skipped: %q", left, want, skipped)
 	}
 }
+
+func TestATriggerMayNameASkippedGlyph(t *testing.T) {
+	scroll := loadText(t, `sysctl "vm.swappiness" { value = "10" }`)
+	removeUnsupported(scroll)
+	for key, want := range map[string]bool{"sysctl:vm.swappiness": true, "sysctl:vm.swapiness": false} {
+		if got := slices.ContainsFunc(scroll.Skipped, func(s scrolls.Skipped) bool { return s.MayDeclare(key) }); got != want {
+			t.Errorf("%s may be declared: %v, want %v", key, got, want)
+		}
+	}
+}
