@@ -54,7 +54,9 @@ func (t *target) keepsChanges() bool {
 }
 
 // isComplete reports whether a run made all its changes, even if they broke a check.
-func (o *Outcome) isComplete() bool { return o != nil && (o.Code == exitOK || o.isOnlyWorse() || o.isOnlyNotInEffect()) }
+func (o *Outcome) isComplete() bool {
+	return o != nil && (o.Code == exitOK || o.isOnlyWorse() || o.isOnlyNotInEffect())
+}
 
 // isOnlyNotInEffect reports whether a run made all its changes, and failed only because a service has not loaded one.
 func (o *Outcome) isOnlyNotInEffect() bool {
