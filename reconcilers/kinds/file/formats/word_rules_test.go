@@ -164,3 +164,17 @@ func TestTheUndoOfAPrefixKeepsTheWordThatCounted(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAVariableThatTheShellHasAlreadyIsExtended(t *testing.T) {
+	runEditorCases(t, []editorCase{
+		{"env", "", on("shell", "OTHER", Wish{Word: "a", File: "/etc/default/grub.d/9.cfg"}), "OTHER=a\n"},
+		{"env", "", on("shell", "OTHER", Wish{Word: "a", File: "/etc/profile.d/a.sh"}), "OTHER=a\n"},
+		{"env", "", on("shell", "GRUB_CMDLINE_LINUX", Wish{Word: "quiet", File: "/etc/default/app"}), "GRUB_CMDLINE_LINUX=quiet\n"},
+	})
+}
+
+func TestTheSignOfAListIsNoPartOfAPrefix(t *testing.T) {
+	runEditorCases(t, []editorCase{
+		{"keyword", "Ciphers +aes128-cbc\n", on("sshd", "Ciphers", Wish{Word: "+aes256-cbc", Prefix: "+aes"}), "Ciphers +aes256-cbc\n"},
+	})
+}
