@@ -178,3 +178,14 @@ func TestTheSignOfAListIsNoPartOfAPrefix(t *testing.T) {
 		{"keyword", "Ciphers +aes128-cbc\n", on("sshd", "Ciphers", Wish{Word: "+aes256-cbc", Prefix: "+aes"}), "Ciphers +aes256-cbc\n"},
 	})
 }
+
+func TestACureNamesOnlyTheArgumentsThatAreWritten(t *testing.T) {
+	for want, w := range map[string]Wish{
+		"in place of word":            withWord("a"),
+		"in place of word and prefix": {Word: "a=1", Prefix: "a="},
+	} {
+		if got := inPlaceOfWord(w); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
