@@ -22,7 +22,7 @@ func compareWithLogin(t *testing.T, m *machine.Machine, check, login, reset stri
 			t.Errorf("after %s, the login exits %d: %s", c.byHand, a.Code, a.Stderr)
 		}
 		m.Sh(reset)
-		declare(m, c.glyph)
+		declareIgnoring(m, "effect:*", c.glyph) // the plan would refuse some cases before the check sees them
 		if c.locksOut {
 			harness.Says(t, m.ApplyFails(3), check)
 			m.Sh(login)

@@ -104,7 +104,8 @@ func testSecret(t *testing.T, m *machine.Machine) {
 func testHang(t *testing.T, m *machine.Machine) {
 	m.Must("mkfifo", "/etc/ssh/sshd_config.d/pipe.conf")
 	defer m.Must("rm", "/etc/ssh/sshd_config.d/pipe.conf")
-	declare(m, file("/etc/ssh/sshd_config.d/more.conf", "# more\n"))
+	// The change may wait, since a reload would wait for the test's answer until the policy's timeout.
+	declareIgnoring(m, "effect:ssh.service", file("/etc/ssh/sshd_config.d/more.conf", "# more\n"))
 	if said := m.ApplyFails(0); strings.Count(said, "could not check config:sshd") != 1 {
 		t.Errorf("the test is not named once:\n%s", said)
 	}

@@ -24,6 +24,11 @@ func declare(m *machine.Machine, glyphs ...string) {
 	m.Declare("policy {\n  stays_up = \"0s\"\n}\n" + strings.Join(glyphs, "\n"))
 }
 
+// declareIgnoring is like declare, with one pattern in the policy's ignore_checks.
+func declareIgnoring(m *machine.Machine, check, glyph string) {
+	m.Declare(fmt.Sprintf("policy {\n  stays_up = \"0s\"\n  ignore_checks = [%q]\n}\n%s", check, glyph))
+}
+
 func file(path, content string) string {
 	return fmt.Sprintf("file %q { content = %q }\n", path, content)
 }
