@@ -115,15 +115,18 @@ func unmatchedTriggers(s *scrolls.Scroll, applied []state.Applied) map[scrolls.K
 		var unknown, corrected, rest []string
 		for _, text := range port.Strings(t.glyph.Attrs, t.Argument()) {
 			if triggers.IsPath(text) || port.IsPattern(text) || known.whyUnmatched(t, text) == "" {
-				corrected, rest = append(corrected, scrolls.Quote(text)), append(rest, scrolls.Quote(text))
-			} else if unknown = append(unknown, text); known.suggestEntry(t, text) != "" {
-				corrected = append(corrected, scrolls.Quote(known.suggestEntry(t, text)))
+				corrected, rest = append(corrected, text), append(rest, text)
+				continue
+			}
+			unknown = append(unknown, text)
+			if meant := known.suggestEntry(t, text); meant != "" {
+				corrected = append(corrected, meant)
 			}
 		}
 		if unknown == nil {
 			continue
 		}
-		line := func(entries []string) string { return t.Argument() + " = [" + strings.Join(entries, ", ") + "]" }
+		line := func(entries []string) string { return t.Argument() + " = " + scrolls.QuoteAll(entries) }
 		h := port.Harm{
 			Argument: t.Argument(), What: fmt.Sprintf("no glyph has the key %q, so %s never fires for it", unknown[0], t.Argument()),
 			Cures: []string{line(corrected)}, Where: "in this block, or declare that glyph",

@@ -3,16 +3,9 @@ package scrolls
 import (
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 
 	"golem/scrolls/shellwords"
 )
-
-// Quote returns a text as a string of HCL.
-func Quote(text string) string {
-	return strings.NewReplacer("${", "$${", "%{", "%%{").Replace(strconv.Quote(text))
-}
 
 // warnOfShellWords warns of each command of g that is a list, and has a word that only a shell understands.
 func (r *glyphReader) warnOfShellWords(g *Glyph, kind *kindInfo) {

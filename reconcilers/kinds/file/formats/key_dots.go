@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"golem/scrolls"
 )
 
 // A key like "network.host" may be two steps, or one name with a dot. This file decides that for JSON, YAML and TOML, and
@@ -29,13 +31,7 @@ func namesOf(steps []Step) []string {
 func withDots(names []string) string { return strings.Join(names, ".") }
 
 // keyLine returns a scroll's argument "key" as a list.
-func keyLine(names []string) string {
-	quoted := make([]string, len(names))
-	for i, name := range names {
-		quoted[i] = quote(name)
-	}
-	return "key = [" + strings.Join(quoted, ", ") + "]"
-}
+func keyLine(names []string) string { return "key = " + scrolls.QuoteAll(names) }
 
 // keyDoubt returns a doubt whose cures are the given keys.
 func keyDoubt(what string, keys ...[]string) *Doubt {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"golem/scrolls"
 )
 
 // A key without a line may still have words: the program's default, or those of a section from which its section inherits.
@@ -133,7 +135,7 @@ func (f fallback) firstDoubt(g *Grammar, key string, w Wish) *Doubt {
 	switch edit := (wordEdit{isPlaced: find(p.split(f.value), w.Word) >= 0}); {
 	case isAmong(key, g.single):
 		doubt.What += ", " + f.value
-		doubt.Cures = []string{valueLine(word) + aloneNote, "member = " + literal(w.Word) + " # with an entry for each other line"}
+		doubt.Cures = []string{valueLine(word) + aloneNote, "member = " + scrolls.Quote(w.Word) + " # with an entry for each other line"}
 		return doubt
 	case f.value == "" && g == fail2banINI.grammar():
 		doubt.Cures = []string{valueLine("%(known/" + key + ")s" + p.join + word)}
@@ -186,16 +188,11 @@ func inPlaceOfWord(w Wish) string {
 	return "in place of " + strings.Join(names, " and ")
 }
 
-// literal returns a text as a string of HCL.
-func literal(text string) string {
-	return strings.NewReplacer("${", "$${", "%{", "%%{").Replace(quote(text))
-}
-
 // valueLine returns the argument that declares a text. A text of several lines becomes a list.
 func valueLine(text string) string {
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
-		lines[i] = literal(strings.TrimSpace(line))
+		lines[i] = scrolls.Quote(strings.TrimSpace(line))
 	}
 	if len(lines) == 1 {
 		return "value = " + lines[0]

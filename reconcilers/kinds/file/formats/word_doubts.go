@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"golem/scrolls"
 )
 
 // wordDoubt takes a value before and after an edit of a word. It doubts a new separator that nothing shows, and the
@@ -70,7 +72,7 @@ func listDoubt(w Wish) *Doubt {
 	}
 	return &Doubt{
 		Argument: "value", What: g.reader() + " takes one value in each line of this key", Where: "in place of value",
-		Cures: []string{"member = " + literal(first) + " # and an entry for each other line"},
+		Cures: []string{"member = " + scrolls.Quote(first) + " # and an entry for each other line"},
 	}
 }
 
@@ -101,12 +103,12 @@ func (d *lineFormat) placeDoubt(s *sheet, t target, out []byte, w Wish) *Doubt {
 	case isInnerWord(g, t.key, w) && !slices.ContainsFunc(now, func(v wordRow) bool { return v.isInner }):
 		return &Doubt{
 			Argument: "word", What: "systemd ignores a word that is outside every variable", Where: inPlaceOfWord(w),
-			Cures: []string{"member = " + literal(`"NAME=… `+w.Word+`"`) + " # the whole variable"},
+			Cures: []string{"member = " + scrolls.Quote(`"NAME=… `+w.Word+`"`) + " # the whole variable"},
 		}
 	case isSecond && g.needsOwnLine(t.key, w.Word) && !isArgument:
 		doubt := &Doubt{
 			Argument: "word", What: g.reader() + " takes one value in each line of this key", Where: inPlaceOfWord(w),
-			Cures: []string{"member = " + literal(w.Word)},
+			Cures: []string{"member = " + scrolls.Quote(w.Word)},
 		}
 		if isAmong(t.key, systemdCommands) {
 			doubt.Cures = append(doubt.Cures, `separator = " " # beside word, if that is an argument`)
@@ -140,7 +142,7 @@ func (d *lineFormat) twinDoubt(_ *sheet, t target, out []byte, w Wish) *Doubt {
 			if !w.drops(other.word) && !g.isTwin(t.key, other.word, w.Word) {
 				continue
 			}
-			cure := "word = " + literal(other.word)
+			cure := "word = " + scrolls.Quote(other.word)
 			if !isOwn {
 				cure = keyLine([]string{s.blocks[r.block].name, r.key})
 			}

@@ -189,3 +189,9 @@ func TestACureNamesOnlyTheArgumentsThatAreWritten(t *testing.T) {
 		}
 	}
 }
+
+func TestACureWithAVariableIsNoTemplate(t *testing.T) {
+	runEditorCases(t, []editorCase{
+		{"ini", "myhostname = a\n", on("postfix", "myhostname", Wish{Value: "${mydomain}", Member: true}), `doubt: word = "$${mydomain}"`},
+	})
+}
