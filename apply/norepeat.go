@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"golem/internal/phrases"
@@ -88,7 +87,7 @@ func (pl *planner) repeatBlocks() (blocks []Bar, err error) {
 // blocksInForce returns all blocks with Options.NoRepeat. Otherwise it returns the refusals, and the blocks of Options.Head.
 func (pl *planner) blocksInForce(blocks []Bar) (inForce []Bar) {
 	isOfHead := func(rev *state.Revision) bool {
-		return pl.Head != "" && strings.TrimSuffix(rev.Run.Checkout.Commit, "-dirty") == pl.Head
+		return pl.Head != "" && rev.Run.Checkout.Head() == pl.Head
 	}
 	for _, b := range blocks {
 		switch {
@@ -165,7 +164,7 @@ func FindBlocks(j *state.Reader, scroll *scrolls.Scroll, p *plan.Plan, noRepeat 
 	}
 	pl := &planner{Options: Options{Scroll: scroll, Run: state.Run{Digest: scroll.Digest}}, planResult: planResult{plan: p}, report: &Report{}}
 	pl.Commit = func() (string, error) { return p.Checkout.Commit, nil }
-	pl.NoRepeat, pl.Head = noRepeat, strings.TrimSuffix(p.Checkout.Commit, "-dirty")
+	pl.NoRepeat, pl.Head = noRepeat, p.Checkout.Head()
 	if _, err := pl.matchBlocks(pl.blocksInForce(blocks)); err != nil && !errors.As(err, new(*ReturnedError)) {
 		return nil, err
 	}

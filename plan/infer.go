@@ -28,7 +28,7 @@ func (pl *planner) addInferredTriggers() {
 	}
 	mayRemoveUnit := slices.ContainsFunc(turns, func(t *port.Turn) bool { return port.TraitsOfSort(t.Sort).IsPackage && t.Removes() })
 	for _, need := range p.forecast.Infer(pl.Context, pl.World, turns) {
-		t := p.triggerFor(need.Leaf, need.Units, port.Trigger{Action: need.Action, On: []string{need.Entry()}})
+		t := p.triggerFor(need.Leaf, need.Units, need.Trigger())
 		if need.IsRemoval && (isGone[need.Leaf] || mayRemoveUnit) { // only the cleanup knows whether the unit goes, too
 			t.Leaf, t.Glyph, t.Removed = WaveLeaf, triggers.UnitGlyph(t.Resource), true
 		} else {
@@ -93,7 +93,7 @@ func (p *Plan) addInferred(t Trigger) Trigger {
 
 // AddTriggerFor adds the trigger for a need that only the run could find, and returns that trigger.
 func (p *Plan) AddTriggerFor(need effect.Need) Trigger {
-	return p.addInferred(p.triggerFor(need.Leaf, need.Units, port.Trigger{Action: need.Action, On: []string{need.Entry()}}))
+	return p.addInferred(p.triggerFor(need.Leaf, need.Units, need.Trigger()))
 }
 
 // restoreInferred adds the inferred trigger that an earlier run has left pending in a leaf that stays.

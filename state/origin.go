@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"strings"
 )
 
 // originColumn is an SQL expression for a run's storedOrigin. The query must alias the runs table as r.
@@ -20,6 +21,9 @@ type Checkout struct {
 	// Partial is set if --target or --exclude limited the run, so that the host may not match Commit.
 	Partial bool `json:"partial,omitempty"`
 }
+
+// Head returns Commit without "-dirty".
+func (c Checkout) Head() string { return strings.TrimSuffix(c.Commit, "-dirty") }
 
 // A storedOrigin is a run's Origin and git checkout, as the meta table stores them in JSON.
 type storedOrigin struct {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"golem/commands/command"
 	"golem/commands/fleet"
@@ -184,7 +183,7 @@ func (pl *planner) head(ctx context.Context, g goal) string {
 	case !pl.opts.appliesScroll() || g.scroll == nil || g.isTry:
 		return ""
 	case pl.env.Job != nil:
-		return strings.TrimSuffix(pl.env.Job.Clone.Commit, "-dirty")
+		return pl.env.Job.Clone.Head()
 	}
 	return fleet.HeadCommit(ctx, g.scroll.Dir)
 }

@@ -9,8 +9,6 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/zclconf/go-cty/cty"
-
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -158,7 +156,7 @@ func (d *Draft) text(variables []*variable) string {
 		if i == 0 {
 			fmt.Fprintf(&b, "# The values are in %s.\n", SecretsFile)
 		}
-		fmt.Fprintf(&b, "variable %q {\ndescription = %s\ntype = string\nsensitive = true\n}\n", v.name, quoted(comment(v.about)))
+		fmt.Fprintf(&b, "variable %q {\ndescription = %s\ntype = string\nsensitive = true\n}\n", v.name, scrolls.Quote(comment(v.about)))
 	}
 	for rest := d.items; len(rest) > 0; {
 		end := 1
@@ -248,7 +246,7 @@ func listOf(texts []string) string {
 	const width = 80
 	all := make([]string, len(texts))
 	for i, text := range texts {
-		all[i] = quoted(text)
+		all[i] = scrolls.Quote(text)
 	}
 	if line := strings.Join(all, ", "); len(line) <= width {
 		return "[" + line + "]"
@@ -263,26 +261,19 @@ func textExpression(text, indent string) string {
 	isFlush := strings.TrimLeft(text, " \t\n") == text // HCL removes the indentation that all lines share
 	hasWholeLines := strings.Count(text, "\n") >= 2 && strings.HasSuffix(text, "\n")
 	if !hasWholeLines || !isFlush || strings.ContainsFunc(text, isHidden) {
-		return quoted(text)
+		return scrolls.Quote(text)
 	}
 	var b strings.Builder
 	for line := range strings.Lines(strings.NewReplacer("${", "$${", "%{", "%%{").Replace(text)) {
 		switch bare := strings.TrimSpace(line); {
 		case bare == end || (bare == "" && line != "\n"):
-			return quoted(text)
+			return scrolls.Quote(text)
 		case bare != "":
 			b.WriteString(indent)
 		}
 		b.WriteString(line)
 	}
 	return "<<-" + end + "\n" + b.String() + strings.TrimPrefix(indent, "  ") + end
-}
-
-// quoted formats text as a quoted HCL string.
-func quoted(text string) string {
-	kind := scrolls.Kind{Name: "k", Attrs: []scrolls.Attr{{Name: "list", Type: cty.List(cty.String)}}}
-	block := string(scrolls.WriteGlyph(kind, "l", scrolls.Attrs{"list": []any{text}}))
-	return block[strings.IndexByte(block, '[')+1 : strings.LastIndexByte(block, ']')]
 }
 
 // comment joins text into one line, and replaces unprintable characters.

@@ -73,9 +73,9 @@ func (c *drafter) renderProject(it *item) {
 	delete(it.attrs, "content")
 	switch encoded := port.Str(file.attrs, "content_base64"); {
 	case file.attrs["source"] != nil:
-		it.expressions["content"] = "file(" + quoted(file.beside.Name) + ")"
+		it.expressions["content"] = "file(" + scrolls.Quote(file.beside.Name) + ")"
 	case encoded != "" || it.expressions["content_base64"] != "":
-		it.expressions = map[string]string{"content": "base64decode(" + cmp.Or(it.expressions["content_base64"], quoted(encoded)) + ")"}
+		it.expressions = map[string]string{"content": "base64decode(" + cmp.Or(it.expressions["content_base64"], scrolls.Quote(encoded)) + ")"}
 	default:
 		maps.Copy(it.attrs, port.Without(file.attrs, "path"))
 	}

@@ -83,7 +83,7 @@ func mayBeArgument(argv []string, at int) bool {
 }
 
 func isShellWord(word string) bool {
-	return slices.Contains(shellOperators, word) || shellExpansion().MatchString(word)
+	return IsOperator(word) || shellExpansion().MatchString(word)
 }
 
 // literalWords returns the number of leading words that the command does not hand to a shell.
@@ -107,7 +107,7 @@ func AsLine(argv []string) string {
 	for i, word := range argv {
 		start := shellExpansion().FindString(word)
 		switch rest := word[len(start):]; {
-		case slices.Contains(shellOperators, word), plainWord().MatchString(rest), start != "" && rest == "":
+		case IsOperator(word), plainWord().MatchString(rest), start != "" && rest == "":
 			words[i] = word
 		case strings.HasPrefix(start, "$"):
 			words[i] = `"` + strings.ReplaceAll(word, `"`, `\"`) + `"`

@@ -25,6 +25,11 @@ func harmsAtEnd(w *port.World, t *port.Turn) (all []port.Harm) {
 	return slices.Concat(all, missingCronHarms(w, t), staleZoneNameHarms(w, t))
 }
 
+// declaresWholeText reports whether g is a file block whose content golem keeps as declared.
+func declaresWholeText(g *scrolls.Glyph) bool {
+	return g.Kind == FileKind.Name && hasContent(g.Attrs) && !isInitial(g.Attrs)
+}
+
 // hiddenLineHarms returns the harm of a line or a region that an earlier line of its file hides.
 func hiddenLineHarms(w *port.World, t *port.Turn, g *scrolls.Glyph) []port.Harm {
 	if !edit.IsFirstWins(t.Resource) || (g.Kind != LineKind.Name && g.Kind != RegionKind.Name) {

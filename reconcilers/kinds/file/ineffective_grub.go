@@ -90,14 +90,11 @@ func grubWordHarms(files port.PlannedFiles, t *port.Turn, g *scrolls.Glyph) []po
 		return nil
 	}
 	wish, source := edit.EntrySetting(g.Attrs), ""
-	isUnwanted := func(word string) bool {
-		return word == wish.Word || (wish.Prefix != "" && strings.HasPrefix(word, wish.Prefix))
-	}
 	for _, file := range append([]string{grubSettings}, files.Glob(grubDropIns+"/*.cfg")...) {
 		for _, s := range parseGrubSettings(file, files.Read(file)) {
 			switch {
 			case s.name != wish.Steps[0].Name:
-			case !s.isUnsure && slices.ContainsFunc(s.words, isUnwanted):
+			case !s.isUnsure && slices.ContainsFunc(s.words, wish.Drops):
 				source = file
 			case s.isUnsure || !s.keepsEarlier:
 				source = ""
@@ -117,7 +114,7 @@ func grubWordHarms(files port.PlannedFiles, t *port.Turn, g *scrolls.Glyph) []po
 // grubSettingsOf returns the assignments of a file that g makes. Of an entry's, it keeps only the declared word.
 func grubSettingsOf(g *scrolls.Glyph, inFile []grubSetting) (own []grubSetting) {
 	for _, s := range inFile {
-		isOwn := g.Kind == FileKind.Name && hasContent(g.Attrs) && !isInitial(g.Attrs)
+		isOwn := declaresWholeText(g)
 		if g.Kind == EntryKind.Name {
 			wish := edit.EntrySetting(g.Attrs)
 			if isOwn = wish.Steps[0].Name == s.name; wish.Word != "" {

@@ -45,7 +45,7 @@ func sshdSettingsOf(g *scrolls.Glyph, config sshd.Config, isInFile func(sshd.Lin
 	}
 	switch g.Kind {
 	case FileKind.Name:
-		if hasContent(g.Attrs) && !isInitial(g.Attrs) {
+		if declaresWholeText(g) {
 			return [][]int{inFile}
 		}
 	case EntryKind.Name:
@@ -121,8 +121,7 @@ func declaresSshdLine(w *port.World, l sshd.Line) bool {
 			steps := edit.EntrySetting(g.Attrs).Steps
 			return (len(steps) > 1) == l.InMatch && strings.EqualFold(steps[len(steps)-1].Name, l.Keyword)
 		}
-		isWholeFile := g.Kind == FileKind.Name && hasContent(g.Attrs) && !isInitial(g.Attrs)
-		return isWholeFile || slices.ContainsFunc(sshd.ParseLines(edit.DeclaredText(g)), func(own sshd.Line) bool { return own.Text == l.Text })
+		return declaresWholeText(g) || slices.ContainsFunc(sshd.ParseLines(edit.DeclaredText(g)), func(own sshd.Line) bool { return own.Text == l.Text })
 	})
 }
 

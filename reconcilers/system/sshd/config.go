@@ -28,6 +28,9 @@ type Line struct {
 	MatchLine, Match string
 }
 
+// maxIncludeDepth is how deep sshd follows Include lines.
+const maxIncludeDepth = 16
+
 // Files reads the files of a host.
 type Files interface {
 	Read(path string) string
@@ -61,7 +64,6 @@ func ParseLines(text string) (all []Line) {
 
 // readLines returns the settings of outer.File and of its includes, in sshd's order. outer says in which block the file is included.
 func readLines(files Files, outer Line, depth int) (all []Line) {
-	const deepest = 16 // as in sshd
 	isOfClient := func(word string) bool {
 		return slices.Contains([]string{"address", "host", "localaddress", "localport", "rdomain"}, strings.ToLower(word))
 	}
@@ -71,7 +73,7 @@ func readLines(files Files, outer Line, depth int) (all []Line) {
 		case line.Keyword == "match":
 			block.InMatch, block.dependsOnClient = true, outer.dependsOnClient || slices.ContainsFunc(line.Words, isOfClient)
 			block.MatchLine, block.Match = line.Text, strings.TrimSpace(outer.Match+" "+Criteria(line.Words))
-		case line.Keyword == "include" && depth < deepest:
+		case line.Keyword == "include" && depth < maxIncludeDepth:
 			for _, pattern := range line.Words {
 				for _, file := range glob(files, pattern) {
 					block.File = file

@@ -36,8 +36,7 @@ type configCopier struct {
 
 // copy copies a file and the files that it includes, and returns the path of the copy.
 func (c *configCopier) copy(file string, depth int) (string, error) {
-	const deepest = 16 // as in sshd
-	if depth > deepest {
+	if depth > maxIncludeDepth {
 		return "", errors.New("its files include each other")
 	}
 	text, isPlanned := c.texts[c.server.root.Real(file)]

@@ -23,7 +23,6 @@ type Forecast struct {
 	// isVerified is true once the list of files waiting for a reload has been checked against the host, to drop those that
 	// were loaded since the last run.
 	isVerified bool
-	Run
 	// tablesBefore has the tables that Postfix uses before the run, if the run changes main.cf.
 	tablesBefore []table
 	harms        []port.Harm
@@ -50,10 +49,10 @@ type WrittenTrigger struct {
 func NewForecast(w *port.World, stored string, run Run) *Forecast {
 	return &Forecast{
 		timeline: timeline{
-			host: w.Host, blobs: w.Blobs, ignoreFor: run.Ignored, lineage: run.Lineage,
+			Run: run, host: w.Host, blobs: w.Blobs,
 			needsNoRestart: map[string]bool{}, onlyComments: map[string]bool{}, startOnly: map[string]string{}, sysctlBefore: map[string]string{},
 		},
-		stored: stored, earlier: decodePending(w, stored), Run: run,
+		stored: stored, earlier: decodePending(w, stored),
 	}
 }
 
@@ -124,7 +123,7 @@ func (f *Forecast) Findings(ctx context.Context, w *port.World) (all []Finding, 
 	if _, changesTables := f.lastChange(postfixSettings); changesTables {
 		f.tablesBefore = currentTables(f.host)
 	}
-	lockOuts, tables, files := f.lockOuts(w), f.unbuiltTables(w, f.tablesBefore, f.HasScroll), f.fileFaults(w)
+	lockOuts, tables, files := f.lockOuts(w), f.unbuiltTables(w, f.tablesBefore), f.fileFaults(w)
 	for _, fault := range slices.Concat(lockOuts, tables, files) {
 		f.refuse(fault)
 	}
@@ -143,7 +142,7 @@ func (l *timeline) advise(w *port.World, pending []Pending, format string, canTr
 		instruction, fix := lines.instruction(), lines.text
 		isOfOtherScroll := slices.ContainsFunc(files[0].units(), func(unit string) bool {
 			record := cmp.Or(w.Record(port.UnitSort, unit), w.Record("process", strings.TrimSuffix(unit, ".service")))
-			return record != nil && len(record.Layers) > 0 && record.Layers[0].Lineage != l.lineage
+			return record != nil && len(record.Layers) > 0 && record.Layers[0].Lineage != l.Lineage
 		})
 		hasTrigger := !slices.ContainsFunc(files, func(p Pending) bool { return !l.hasUnitTrigger(p) })
 		canAddTrigger := fix != "" && !hasTrigger && !needsReboot(files)
@@ -164,8 +163,8 @@ func (l *timeline) advise(w *port.World, pending []Pending, format string, canTr
 // failsRun reports whether a file that is not in effect after the run makes the run exit 3. A trigger that the user has left
 // out of the run, or that another scroll has, is no surprise. Nor is the old setting of a glyph that has left.
 func (l *timeline) failsRun(w *port.World, p Pending) bool {
-	hasLeft := p.RemovedFrom != "" && !l.isRollback
-	awaitsOwnTrigger := !p.Fired && (p.hasAppliedTrigger(w, l.lineage) || l.hasUnitTrigger(p))
+	hasLeft := p.RemovedFrom != "" && !l.IsRollback
+	awaitsOwnTrigger := !p.Fired && (p.hasAppliedTrigger(w, l.Lineage) || l.hasUnitTrigger(p))
 	isExpected := hasLeft || awaitsOwnTrigger
 	return p.isCertain() && !isExpected
 }

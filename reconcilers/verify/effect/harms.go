@@ -67,9 +67,8 @@ func (f *Forecast) refuseUnloaded(w *port.World, pending []Pending) {
 
 // staysUnloaded reports whether golem is certain that nothing makes a service load a file which golem writes.
 func (f *Forecast) staysUnloaded(w *port.World, p Pending) bool {
-	hasTrigger := f.hasUnitTrigger(p) || f.hasCommandTrigger(p) || p.hasAppliedTrigger(w, f.lineage)
 	isByCommand := p.change.to == ""
-	mayBeLoaded := hasTrigger || isByCommand
+	mayBeLoaded := f.hasTrigger(w, p) || isByCommand
 	return p.isCertain() && !mayBeLoaded && !slices.ContainsFunc(f.commands, p.mayBeLoadedBy)
 }
 
@@ -78,6 +77,11 @@ func (p Pending) mayBeLoadedBy(c command) bool {
 	name, _ := splitUnit(p.Unit)
 	mayReload := reloadCommand().MatchString(c.line) || slices.Contains(strings.Fields(c.line), name)
 	return c.at > p.At && p.Unit != "" && mayReload
+}
+
+// hasTrigger reports whether a trigger of this scroll, or of another applied one, may load a file.
+func (l *timeline) hasTrigger(w *port.World, p Pending) bool {
+	return l.hasUnitTrigger(p) || l.hasCommandTrigger(p) || p.hasAppliedTrigger(w, l.Lineage)
 }
 
 // hasUnitTrigger reports whether a written trigger of a file's service covers the file, and would load it.

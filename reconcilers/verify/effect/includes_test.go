@@ -100,7 +100,7 @@ func TestOnlyAHarmlessReloadIsInferred(t *testing.T) {
 	}
 	for socket, want := range map[string]bool{"ssh": false, "other": true} {
 		h := serversAt(t, "ssh", map[string]string{invocationPrefix + socket + ".socket": ""})
-		l, c := timeline{host: h, ignoreFor: ignoreNothing}, change{path: "/etc/ssh/sshd_config", to: "new"}
+		l, c := timeline{host: h, Run: Run{Ignored: ignoreNothing}}, change{path: "/etc/ssh/sshd_config", to: "new"}
 		if got := l.pendingOf(c, "old", l.readers().readersOf(c.path), nil); len(got) != 1 || got[0].reloadsHarmlessly() != want {
 			t.Errorf("sshd beside %s.socket: %+v", socket, got)
 		}

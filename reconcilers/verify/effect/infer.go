@@ -28,8 +28,10 @@ type Need struct {
 	IsRemoval bool
 }
 
-// Entry returns the entry of a trigger that the change fires.
-func (n Need) Entry() string { return triggers.EntryFor(n.Key) }
+// Trigger returns the reload_on or restart_on that the change would fire.
+func (n Need) Trigger() port.Trigger {
+	return port.Trigger{Action: n.Action, On: []string{triggers.EntryFor(n.Key)}}
+}
 
 func (p Pending) need(action string) Need {
 	return Need{p.units(), action, p.Key, p.change.step, p.change.leaf, p.change.cause == byRemoval}
@@ -91,10 +93,9 @@ func (p Pending) firstAction() string {
 	return restart
 }
 
-// lacksTrigger reports whether a service certainly reads a file, and no written trigger sees to that.
+// lacksTrigger reports whether a service certainly reads a file, and no written trigger reloads that service for the file.
 func (l *timeline) lacksTrigger(w *port.World, p Pending) bool {
-	hasTrigger := l.hasUnitTrigger(p) || l.hasCommandTrigger(p) || p.hasAppliedTrigger(w, l.lineage)
-	return p.isCertain() && p.Unit != "" && !hasTrigger
+	return p.isCertain() && p.Unit != "" && !l.hasTrigger(w, p)
 }
 
 // arrivals has the packages that a plan installs, and the services that it starts, up to some turn.

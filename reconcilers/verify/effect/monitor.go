@@ -65,8 +65,8 @@ type Monitor struct {
 func (f *Forecast) Monitor(ctx context.Context, w *port.World, ignore []string, failsLeaves bool) *Monitor {
 	m := &Monitor{
 		timeline: timeline{
-			host: w.Host, isRun: true, ignore: slices.Concat(ignore, f.ignore), needsNoRestart: f.needsNoRestart, index: f.index,
-			lineage: f.lineage, ignoreFor: f.ignoreFor, writtenTriggers: f.writtenTriggers, isRollback: f.IsRollback, omitted: f.omitted, sysctlBefore: f.sysctlBefore, startOnly: f.startOnly, onlyComments: f.onlyComments,
+			Run: f.Run, host: w.Host, isRun: true, ignore: slices.Concat(ignore, f.ignore), needsNoRestart: f.needsNoRestart, index: f.index,
+			writtenTriggers: f.writtenTriggers, omitted: f.omitted, sysctlBefore: f.sysctlBefore, startOnly: f.startOnly, onlyComments: f.onlyComments,
 		},
 		forecast: f, world: w, root: rootfs.Root(w.Host.Root), failsLeaves: failsLeaves, began: monotonicNow(),
 		earlier: f.verifiedEarlier(ctx, w), firstLogSizes: map[string]int64{}, suspended: map[string]leafState{},
@@ -365,7 +365,7 @@ func (m *Monitor) Result(ctx context.Context, isRolledBack bool) (r Result) {
 	}
 	r.PendingChanged = r.Pending != m.forecast.stored
 
-	canTrigger := func(p Pending) bool { return m.forecast.HasScroll && isDeclared(p) }
+	canTrigger := func(p Pending) bool { return m.HasScroll && isDeclared(p) }
 	lockOuts := findingsOf(m.lockOuts(m.world))
 	own = slices.DeleteFunc(own, func(p Pending) bool {
 		at := slices.IndexFunc(lockOuts, func(f Finding) bool { return p.isUnreadable && f.Unit == p.Unit })
@@ -375,7 +375,7 @@ func (m *Monitor) Result(ctx context.Context, isRolledBack bool) (r Result) {
 		return at >= 0
 	})
 	services := m.advise(m.world, own, "%s reads %s, but was not %sed afterwards.", canTrigger)
-	tables := findingsOf(m.unbuiltTables(m.world, m.forecast.tablesBefore, m.forecast.HasScroll))
+	tables := findingsOf(m.unbuiltTables(m.world, m.forecast.tablesBefore))
 	r.NotInEffect = slices.Concat(
 		lockOuts, services, zoneWarnings, tables, m.omittedCommands(), m.staleAfterUndo, findingsOf(m.fileFaults(m.world)), m.unitFileWarnings(ctx),
 	)

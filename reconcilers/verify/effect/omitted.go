@@ -87,7 +87,7 @@ func (l *timeline) isOmitted(p Pending) bool {
 // omittedRestarts pairs each change with the unit that its omitted trigger would have restarted.
 func (l *timeline) omittedRestarts() (all []Pending) {
 	for _, o := range l.omissions {
-		p := Pending{Key: o.key, Path: o.path, Unit: o.trigger.Unit, Needs: restart, At: o.at, Loaded: o.from, RemovedFrom: l.lineage}
+		p := Pending{Key: o.key, Path: o.path, Unit: o.trigger.Unit, Needs: restart, At: o.at, Loaded: o.from, RemovedFrom: l.Lineage}
 		if p.Unit != "" && !l.mayWait(p) && !slices.ContainsFunc(all, p.isSameFile) {
 			all = append(all, p)
 		}

@@ -130,7 +130,7 @@ func (l *timeline) lastChange(file string) (c change, isChanged bool) {
 
 // unbuiltTables returns a fault for each table that is not in effect after the run, if the run changes its source or
 // makes main.cf name it. The argument before has the tables from before the run.
-func (l *timeline) unbuiltTables(w *port.World, before []table, hasScroll bool) (all []fault) {
+func (l *timeline) unbuiltTables(w *port.World, before []table) (all []fault) {
 	if len(l.changes) == 0 || !hasPostfix(l.host) || systemd.RemovedWith(w, "postfix.service") != "" {
 		return nil
 	}
@@ -151,7 +151,7 @@ func (l *timeline) unbuiltTables(w *port.World, before []table, hasScroll bool) 
 		}
 		defect := t.defect(root)
 		if !l.isRun {
-			if cause.isWritten && changesSource && hasScroll { // an undo may restore the source's old time
+			if cause.isWritten && changesSource && l.HasScroll { // an undo may restore the source's old time
 				defect = cmp.Or(defect, isOutdated)
 			}
 			if defect == "" || l.mayBuild(t, cause) {
@@ -163,8 +163,8 @@ func (l *timeline) unbuiltTables(w *port.World, before []table, hasScroll bool) 
 			continue
 		}
 		f := fault{change: cause, finding: t.describe(string(cause.key), defect)}
-		f.finding.Fails = cause.cause != byRemoval || l.isRollback
-		if hasScroll && changesSource {
+		f.finding.Fails = cause.cause != byRemoval || l.IsRollback
+		if l.HasScroll && changesSource {
 			f.harm, f.cure = strings.TrimSuffix(f.finding.Reason, "."), snippet{text: t.commandBlock()}
 			f.finding = f.finding.withFix(l.host, "Add to the scroll:", t.commandBlock())
 		} else {

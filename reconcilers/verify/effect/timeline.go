@@ -123,15 +123,12 @@ type action struct {
 
 // A timeline orders a run's file changes and systemctl actions: by a counter in a plan, by the monotonic clock in an apply.
 type timeline struct {
+	Run
 	host   *host.Host
 	ignore []string // the patterns of ignore_checks for the whole run
-	// ignoreFor returns the patterns of ignore_checks in the policy of a glyph's leaf.
-	ignoreFor func(scrolls.Key) []string
 	// writtenTriggers has the triggers of the scroll, also those of the glyphs that the run leaves out.
 	writtenTriggers []WrittenTrigger
-	lineage         string
 	isRun           bool // false for a plan
-	isRollback      bool
 	changes         []change
 	actions         []action
 	omitted         []*Omitted
@@ -242,7 +239,7 @@ func (l *timeline) pendingOf(c change, before string, readers []reader, earlier 
 		p.advisesRestart = server.reload == unreliableReload || (isSshd(r.ID) && hasSocket(l.host, r.ID))
 		p.Loaded = before
 		if c.cause == byRemoval {
-			p.RemovedFrom = l.lineage
+			p.RemovedFrom = l.Lineage
 		}
 		at := slices.IndexFunc(earlier, p.isSameFile)
 		if at >= 0 {
@@ -269,7 +266,7 @@ func isSshd(unit string) bool { return unit == "ssh.service" || unit == "sshd.se
 
 // ignoredFor returns the patterns of ignore_checks that hold for a glyph.
 func (l *timeline) ignoredFor(key scrolls.Key) []string {
-	return slices.Concat(l.ignore, l.ignoreFor(key))
+	return slices.Concat(l.ignore, l.Ignored(key))
 }
 
 // mayWait reports whether ignore_checks says that a change need not be in effect.

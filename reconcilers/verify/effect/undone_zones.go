@@ -28,7 +28,7 @@ func (u Undo) UnloadedZones(ctx context.Context, w *port.World, stored string) (
 	}
 	sinceBoot := func(t time.Time) time.Duration { return max(0, monotonicNow()-time.Since(t)) }
 	m := &Monitor{
-		timeline: timeline{host: w.Host, isRun: true, ignoreFor: ignoreNothing},
+		timeline: timeline{host: w.Host, isRun: true, Run: Run{Ignored: ignoreNothing}},
 		world:    w, root: root, began: sinceBoot(u.RunBegan), earlier: decodePending(w, stored),
 	}
 	for _, s := range u.Steps {

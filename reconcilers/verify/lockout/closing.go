@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/host/replace"
 	"golem/reconcilers/host/rootfs"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/sshd"
@@ -158,20 +159,14 @@ func (r Run) plannedTexts() (map[string]string, error) {
 
 // textOf returns the content of a planned file, or "" for a removed one. isKnown is false if only the journal has the content.
 func textOf(n host.Node) (text string, isKnown bool, err error) {
+	if n.Src == nil && n.Data == nil && n.Local == "" {
+		return "", n.Size == 0, nil
+	}
 	var data []byte
-	switch {
-	case n.Src != nil:
-		var src io.ReadCloser
-		if src, err = n.Src(); err == nil {
-			data, err = io.ReadAll(src)
-			err = errors.Join(err, src.Close())
-		}
-	case n.Data != nil || n.Size == 0:
-		data = n.Data
-	case n.Local != "":
-		data, err = os.ReadFile(n.Local)
-	default:
-		return "", false, nil
+	src, err := replace.Open(n, nil)
+	if err == nil {
+		data, err = io.ReadAll(src)
+		err = errors.Join(err, src.Close())
 	}
 	if err != nil {
 		return "", false, fmt.Errorf("read a planned file of sshd: %w", err)

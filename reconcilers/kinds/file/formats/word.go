@@ -75,7 +75,7 @@ func wordHolds(value string, there bool, w Wish) bool {
 		return hasLegacyWord(value, w) != w.Absent
 	}
 	words := splitterFor(value, w, "").split(value)
-	return (find(words, w.Word) >= 0) != w.Absent && !slices.ContainsFunc(words, func(s span) bool { return w.drops(s.word) })
+	return (find(words, w.Word) >= 0) != w.Absent && !slices.ContainsFunc(words, func(s span) bool { return w.Drops(s.word) })
 }
 
 // apply returns a value that satisfies w.

@@ -127,7 +127,7 @@ const aloneNote = " # this word alone"
 // firstDoubt doubts the first word of a key, unless the fallback has no other.
 func (f fallback) firstDoubt(g *Grammar, key string, w Wish) *Doubt {
 	p, word := splitterFor(f.value, w, g.marksOf(key)), g.inList(key, w.Word)
-	others := slices.DeleteFunc(p.split(f.value), func(s span) bool { return s.word == w.Word || w.drops(s.word) })
+	others := slices.DeleteFunc(p.split(f.value), func(s span) bool { return s.word == w.Word || w.Drops(s.word) })
 	if f.value != "" && len(others) == 0 {
 		return nil
 	}

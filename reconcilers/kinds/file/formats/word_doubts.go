@@ -23,12 +23,12 @@ func wordDoubt(p splitter, was, now string, w Wish) *Doubt {
 	}
 	now = p.masked(now)
 	setsApart := func(marks ...string) bool {
-		return slices.ContainsFunc(splitter{marks: marks}.split(now), func(s span) bool { return w.drops(s.word) })
+		return slices.ContainsFunc(splitter{marks: marks}.split(now), func(s span) bool { return w.Drops(s.word) })
 	}
 	marks := []string{",", ";", ":", " ", "|"}
 	stays := slices.ContainsFunc(marks, func(mark string) bool {
 		bounds := mark + whiteSpace + `"'` + strings.Join(p.marks, "")
-		return slices.ContainsFunc(strings.FieldsFunc(now, func(c rune) bool { return strings.ContainsRune(bounds, c) }), w.drops)
+		return slices.ContainsFunc(strings.FieldsFunc(now, func(c rune) bool { return strings.ContainsRune(bounds, c) }), w.Drops)
 	})
 	if w.Separator != "" { // only the program's own separators count against a written one
 		marks = strings.Split(cmp.Or(p.known, " "), "")
@@ -139,7 +139,7 @@ func (d *lineFormat) twinDoubt(_ *sheet, t target, out []byte, w Wish) *Doubt {
 		}
 		v := d.wordRowOf(s, r, w)
 		for _, other := range v.split(v.text) {
-			if !w.drops(other.word) && !g.isTwin(t.key, other.word, w.Word) {
+			if !w.Drops(other.word) && !g.isTwin(t.key, other.word, w.Word) {
 				continue
 			}
 			cure := "word = " + scrolls.Quote(other.word)

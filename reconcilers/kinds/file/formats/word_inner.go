@@ -19,7 +19,7 @@ func isInnerWord(g *Grammar, key string, w Wish) bool {
 // It returns the row unchanged if there is no such variable.
 func (v wordRow) inner(raw string, w Wish) wordRow {
 	isMeant := func(s span) bool {
-		return s.word == w.Word || w.drops(s.word) || s.word == w.After || s.word == w.Before
+		return s.word == w.Word || w.Drops(s.word) || s.word == w.After || s.word == w.Before
 	}
 	for _, variable := range v.split(raw) {
 		from, to := variable.from+len(assignment().FindString(raw[variable.from:variable.to])), variable.to

@@ -140,7 +140,7 @@ func (f lineWords) look(s *sheet, t target, w Wish) (hasWord, hasDropped bool) {
 		v := f.d.wordRowOf(s, s.rows[i], w)
 		words := v.split(v.text)
 		hasWord = hasWord || find(words, w.Word) >= 0
-		hasDropped = hasDropped || slices.ContainsFunc(words, func(s span) bool { return w.drops(s.word) })
+		hasDropped = hasDropped || slices.ContainsFunc(words, func(s span) bool { return w.Drops(s.word) })
 	}
 	return hasWord, hasDropped
 }

@@ -179,8 +179,8 @@ func find(words []span, word string) int {
 	return slices.IndexFunc(words, func(s span) bool { return s.word == withoutQuotes(word) })
 }
 
-// drops reports whether w removes or replaces a word of the value.
-func (w Wish) drops(word string) bool {
+// Drops reports whether w removes or replaces a word of the value.
+func (w Wish) Drops(word string) bool {
 	isOwn := word == withoutQuotes(w.Word)
 	hasPrefix := w.Prefix != "" && strings.HasPrefix(word, w.Prefix)
 	if w.Absent {
@@ -261,7 +261,7 @@ func (e *wordEdit) drop(p splitter, text, spelled string, w Wish) string {
 	e.Separator = strings.Join(p.marks, "")
 	for i := len(p.split(text)) - 1; i >= 0; i-- {
 		words := p.split(text)
-		if i >= len(words) || !w.drops(words[i].word) {
+		if i >= len(words) || !w.Drops(words[i].word) {
 			continue
 		}
 		gone := droppedWord{Word: text[words[i].from:words[i].to]}
