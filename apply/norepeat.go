@@ -31,7 +31,7 @@ type Bar struct {
 	awaitsReview bool // the Bar is about no repeat, but comes from leavesToReview
 	isUnasked    bool // the run has no --no-repeat
 	hint         string
-	// byHand has the revisions that a person has rolled back. Without Options.NoRepeat, the Bar holds for their commits.
+	// byHand has the revisions that a person has rolled back. The Bar applies to the commits of these revisions even without Options.NoRepeat.
 	byHand []*state.Revision
 	undone []*state.Revision // the revisions that were rolled back
 	// refusal is the error that fails an unattended run that repeats the change. If it is nil, the Bar takes effect

@@ -102,8 +102,8 @@ func (k *knownKeys) suggestEntry(t declaredTrigger, text string) string {
 	return nearest
 }
 
-// unmatchedTriggers returns, by glyph, a harm for each trigger with an exact key that nothing declares. Another scroll of the
-// host may declare the key before it is applied, so there is no such harm beside one.
+// unmatchedTriggers returns, by glyph, a harm for each trigger with an exact key that nothing declares. It returns none if the
+// host has further scrolls, since one that is not applied yet may declare the key.
 func unmatchedTriggers(s *scrolls.Scroll, applied []state.Applied) map[scrolls.Key][]port.Harm {
 	declared := declaredTriggers(s)
 	isRevision := len(declared) > 0 && declared[0].glyph.At.Filename == ""

@@ -19,8 +19,8 @@ func refuseMistake(s *scrolls.Scroll, key scrolls.Key, m scrolls.Mistake) *Refus
 	return &Refusal{Harm: h, at: m.At, scroll: s, mistake: m.Summary}
 }
 
-// refuseMistakes returns a Refusal for each mistake and leaf in which the run would create, change or remove a glyph under the
-// mistake's influence.
+// refuseMistakes returns a Refusal for each mistake and leaf in which the run would create, change or remove a glyph that
+// depends on the mistake.
 func (pl *planner) refuseMistakes() (refused []error) {
 	for _, m := range pl.Scroll.Mistakes {
 		isRefused := map[string]bool{}

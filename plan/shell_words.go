@@ -69,8 +69,10 @@ func describePipedDownload(argv []string) string {
 
 // describeInterpreterLine returns the warning for a list that gives sh a text whose #! line names another program, or "".
 func describeInterpreterLine(attr *scrolls.Attr, argv []string) string {
-	runsInSh := len(argv) == 3 && argv[0] == "sh" && (!attr.OrString || shell.Program(argv) == "sh")
-	if !runsInSh {
+	if givesShAText := len(argv) == 3 && argv[0] == "sh"; !givesShAText {
+		return ""
+	}
+	if obeysLine := attr.OrString && shell.Program(argv) != "sh"; obeysLine {
 		return ""
 	}
 	interpreter := shell.Interpreter(argv[2])

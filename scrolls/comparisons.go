@@ -174,7 +174,7 @@ func (e *evaluator) judgeComparisons(expr hcl.Expression, ctx *hcl.EvalContext, 
 	}
 }
 
-// judge returns the verdict on a comparison. isJudged is false if no evaluation has told.
+// judge returns the verdict on a comparison. isJudged is false if the comparison could not be evaluated.
 func (j *comparisonJudge) judge(c comparison, ctx *hcl.EvalContext) (v verdict, isJudged bool) {
 	loops := slices.DeleteFunc(slices.Clone(j.loops), func(loop *hclsyntax.ForExpr) bool {
 		return !loop.Range().ContainsOffset(c.at.Start.Byte) || loop.CollExpr.Range().ContainsOffset(c.at.Start.Byte)

@@ -28,7 +28,7 @@ func (m Mistake) warning() PlacedProblem {
 	return PlacedProblem{Problem: Problem{Summary: m.Summary, Detail: detail}, At: m.At, NoSnippet: true}
 }
 
-// A Reach is the block of some glyphs, or all that a scroll block declares.
+// A Reach is a part of a scroll that depends on a mistake: one glyph block, or a whole scroll block.
 type Reach struct {
 	Module string `json:"Module,omitempty"` // the path of the module's instance; "" for the root
 	Scroll string `json:"Scroll,omitempty"` // the path of the scroll block, without the keys of for_each
@@ -42,7 +42,7 @@ func (r Reach) hasLeaf(leaf string) bool {
 	return isWithin(leaf, r.Module) && isWithin(instanceKey().ReplaceAllString(leaf, ""), r.Scroll)
 }
 
-// ReachesLeaf reports whether the mistake decides on anything in a leaf, which the scroll may lack because of the mistake.
+// ReachesLeaf reports whether any block of a leaf depends on the mistake. The mistake may also have removed that leaf from the scroll.
 func (m Mistake) ReachesLeaf(leaf string) bool {
 	return slices.ContainsFunc(m.Reach, func(r Reach) bool { return r.hasLeaf(leaf) })
 }

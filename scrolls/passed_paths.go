@@ -150,8 +150,8 @@ func (s *scope) recordRead(name string) {
 	}
 }
 
-// warnOfPassedPaths warns once for each expression that passes paths. The mistake is certain once the wrong file is read. A path that was never read gets no warning if it
-// is an output, or if errors ended the load early.
+// warnOfPassedPaths warns once for each expression that passes paths. The mistake is certain once the wrong file is read.
+// A path that was never read gets no warning if it is an output, or if errors ended the load early.
 func (e *evaluator) warnOfPassedPaths() {
 	warned, hasErrors := map[hcl.Range]bool{}, e.log.diags.HasErrors()
 	for _, p := range e.passedPaths {

@@ -23,15 +23,15 @@ func hasCRShebang(text string) bool {
 	return strings.HasSuffix(line, "\r")
 }
 
-// A crProgram is a text or a file with such a #! line.
+// A crProgram is a text or a file whose #! line ends in a carriage return.
 type crProgram struct {
 	name         string
 	at           hcl.Range
 	isExecutable bool // whatever the glyph's mode is
 }
 
-// warnOfCRShebangs warns of each argument of g that has or names a program with such a #! line. An interpreter may read a file
-// that is not executable, so that is no certain mistake.
+// warnOfCRShebangs warns of each argument of g that has or names a crProgram. The mistake is certain only in an executable
+// file, since an interpreter that is given the file ignores the #! line.
 func (r *glyphReader) warnOfCRShebangs(g *Glyph) {
 	programs := r.crSources
 	r.crSources = nil

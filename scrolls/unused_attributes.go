@@ -28,7 +28,8 @@ const anyElement = "\x00"
 func (d droppedAttribute) name() string { return d.path[len(d.path)-1] }
 
 // checkAttributes reports the attributes of value that v's type lacks. For a strict variable, any such attribute is an
-// error at place. Otherwise it is a mistake in a literal. A computed object may have other readers, so there only a typo is.
+// error at place. Otherwise such an attribute is a mistake if the value is a literal. A computed object may have other readers,
+// so in such an object only a misspelt name is a mistake.
 func (r *variableReader) checkAttributes(v *variable, g *variableInput, value cty.Value, place hcl.Range) (ok bool) {
 	dropped := map[string]droppedAttribute{}
 	collectDropped(value, v.typ, nil, dropped)

@@ -63,7 +63,7 @@ func (s *sourceFiles) warnOfTerraformVariables(root *scope) {
 	}
 }
 
-// missedVariables returns the variables that have their defaults, although a file that is not loaded gives them other values.
+// missedVariables returns the variables that fall back to their defaults, although the unloaded file name gives them other values.
 func (s *sourceFiles) missedVariables(root *scope, name string) (missed []origin) {
 	s.trackPath(name)
 	src, err := os.ReadFile(name)

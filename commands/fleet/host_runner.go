@@ -69,8 +69,7 @@ func (r *hostRunner) Status(h *hostRun) rollout.Status {
 // isOnlyWorseUndo reports whether a destroy or a rollback has made all its changes, and has only broken a check or is not in effect.
 func (f *Fleet) isOnlyWorseUndo(t *target) bool {
 	hasOtherError := t.err != nil || len(t.postRunErrors) > 0
-	hasMadeAllChanges := t.applyOutcome.isOnlyWorse() || t.applyOutcome.isOnlyNotInEffect()
-	return f.Command.IsUndo && hasMadeAllChanges && !hasOtherError
+	return f.Command.IsUndo && t.applyOutcome.failsOnlyAfterwards() && !hasOtherError
 }
 
 // MayHaveChanged implements rollout.Hosts.

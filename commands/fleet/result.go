@@ -55,12 +55,16 @@ func (t *target) keepsChanges() bool {
 
 // isComplete reports whether a run made all its changes, even if they broke a check.
 func (o *Outcome) isComplete() bool {
-	return o != nil && (o.Code == exitOK || o.isOnlyWorse() || o.isOnlyNotInEffect())
+	return (o != nil && o.Code == exitOK) || o.failsOnlyAfterwards()
 }
+
+// failsOnlyAfterwards reports whether a run made all its changes, and then found a broken check or a change that is not in effect.
+func (o *Outcome) failsOnlyAfterwards() bool { return o.isOnlyWorse() || o.isOnlyNotInEffect() }
 
 // isOnlyNotInEffect reports whether a run made all its changes, and failed only because a service has not loaded one.
 func (o *Outcome) isOnlyNotInEffect() bool {
-	return o != nil && o.OnlyNotInEffect && o.Code == exitPartial && len(o.Faults) == 0
+	isPartialWithoutFault := o != nil && o.Code == exitPartial && len(o.Faults) == 0
+	return isPartialWithoutFault && o.OnlyNotInEffect
 }
 
 // wasSkipped reports whether the command was cancelled or stopped before it ran on the host.

@@ -55,7 +55,7 @@ func (r *hostRunner) undoScroll(ctx context.Context, t *target) bool {
 		return false
 	}
 	t.isUndone = true
-	isAsBefore := !t.rollbackOutcome.isOnlyWorse() && !t.rollbackOutcome.isOnlyNotInEffect()
+	isAsBefore := !t.rollbackOutcome.failsOnlyAfterwards()
 	return scrollRunner{r.fleet}.rebootIfRequested(ctx, t, t.rollbackOutcome) && t.reboot.isHealthy() && isAsBefore
 }
 

@@ -89,8 +89,8 @@ func (guard loginGuard) announce(job *fleet.Job, p *plan.Plan, armErr error) {
 	prependWarning(p, "login", fmt.Sprintf("%s. golem cannot confirm it by a new login, so a lock-out would stay: %s.", touches, why))
 }
 
-// previewLoginGuard says in a plan that no run follows what an apply would do about the login. Such a plan can be saved, and
-// applied with --confirm-within 0.
+// previewLoginGuard adds to the output of golem plan how an apply would guard the login. A closed login is only a warning here,
+// so that the plan can be saved, and applied with --confirm-within 0.
 func (pl *planner) previewLoginGuard(ctx context.Context, g goal, p *plan.Plan) error {
 	guard, err := pl.judgeLogin(ctx, g, p)
 	if guard.closing != "" {

@@ -75,7 +75,8 @@ func mayBeArgument(argv []string, at int) bool {
 		isPattern := strings.HasSuffix(name, "grep") && !slices.ContainsFunc(between, func(w string) bool { return !strings.HasPrefix(w, "-") })
 		isOwnOperator := slices.Contains(takesOperators[name], word)
 		isOptionValue := textOptions[name] != "" && textOptions[name] == previous
-		if isText := isPattern || isOwnOperator || isOptionValue; isRun && isText {
+		isText := isPattern || isOwnOperator || isOptionValue
+		if isRun && isText {
 			return true
 		}
 	}

@@ -6,13 +6,13 @@ import "slices"
 
 // A Pace says how the hosts of one group take turns. The zero value lets all of them change at once.
 type Pace struct {
-	// OneFirst lets one host change before the others. They are skipped if it fails.
+	// OneFirst lets one host change ahead of its group. If that host fails, the rest of the group is skipped.
 	OneFirst bool
 	// OneByOne lets only one host change at a time. With OneFirst, each failure stops the group.
 	OneByOne bool
 }
 
-// groupsOf returns the groups whose pace a host keeps. The hosts without a group form one.
+// groupsOf returns the groups in which a host takes turns. The hosts that are in no group count as one group.
 func (o *Order[H]) groupsOf(h H) []string {
 	const all = "all"
 	if groups := filter(o.classOf[h].Groups, func(name string) bool { return name != all }); len(groups) > 0 {
@@ -52,7 +52,7 @@ func (p *pacer[H]) takesTurns(group string) bool {
 	return p.OneByOne || (p.OneFirst && !p.isProven[group])
 }
 
-// waiting returns those of the ready hosts that must wait for a later round. The first ready host never waits.
+// waiting returns the ready hosts that must wait for a later round. The first ready host never waits.
 func (p *pacer[H]) waiting(ready []H) map[H]bool {
 	waits, isTaken := map[H]bool{}, map[string]bool{}
 	for _, h := range ready {

@@ -10,7 +10,7 @@ import (
 	"golem/reconcilers/system/dpkg"
 )
 
-// planOrphans decides what becomes of the dependencies from before golem that only the batch's absent packages need.
+// planOrphans decides which dependencies go with the packages that are declared absent, and that golem did not install.
 func (b *batch) planOrphans() error {
 	gone := map[string]bool{}
 	for _, t := range b.turns {
@@ -101,7 +101,8 @@ func (t *turn) removableHolders(holders []string, unneeded, gone map[string]bool
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(going)), func(name string) bool { return !stillUnneeded[name] }), nil
 }
 
-// ownerOfPrograms returns the absent package with which the batch removes a holder, or "".
+// ownerOfPrograms returns the package that is declared absent and whose programs are in the package holder, as telnet's are in
+// inetutils-telnet. It returns "" unless the batch removes holder for that reason.
 func (b *batch) ownerOfPrograms(holder string) string {
 	for _, t := range b.turns {
 		if slices.Contains(t.holders, holder) {

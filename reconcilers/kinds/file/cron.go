@@ -28,7 +28,8 @@ func missingCronHarms(w *port.World, t *port.Turn) []port.Harm {
 	for range configtest.CronJobs(port.PlannedFiles{World: w}.Read(t.Resource)) {
 		hasJob = true
 	}
-	if isProvided := hasProgram || isDeclared || isPlanned; isProvided || !hasJob {
+	getsCron := hasProgram || isDeclared || isPlanned
+	if getsCron || !hasJob {
 		return nil
 	}
 	block := `apt "cron" {}`

@@ -144,7 +144,8 @@ func removalOfSshdLine(w *port.World, config sshd.Config, l sshd.Line) string {
 // the end of its file. first is its first setting.
 func strandedSetting(w *port.World, g *scrolls.Glyph, config sshd.Config, first sshd.Line) (h port.Harm, isLost bool) {
 	text := edit.DeclaredText(g)
-	isAppended := g.Kind != FileKind.Name && g.Attrs["before"] == nil && g.Attrs["after"] == nil && g.Attrs["match"] == nil
+	hasPlace := g.Attrs["before"] != nil || g.Attrs["after"] != nil || g.Attrs["match"] != nil
+	isAppended := g.Kind != FileKind.Name && !hasPlace
 	isIndented := g.Attrs["indent"] != nil || strings.TrimLeft(text, " \t") != text
 	mayBeMeant := !isAppended || isIndented
 	if mayBeMeant || first.IsForAll() || config.AppliesToAll(first) {

@@ -18,7 +18,8 @@ func staleZoneNameHarms(w *port.World, t *port.Turn) []port.Harm {
 	_, zone, _ := strings.Cut(string(t.Replacement.To.Target), "/zoneinfo/")
 	old := strings.TrimSpace(port.PlannedFiles{World: w}.Read(zoneNameFile))
 	isSame := strings.TrimPrefix(old, "Etc/") == strings.TrimPrefix(zone, "Etc/")
-	if isUnnamed := zone == "" || old == ""; isUnnamed || isSame || w.CommandMentions("tzdata", "timezone") {
+	isUnnamed := zone == "" || old == ""
+	if isUnnamed || isSame || w.CommandMentions("tzdata", "timezone") {
 		return nil
 	}
 	h := port.Harm{

@@ -29,7 +29,7 @@ func overridingFiles(w *port.World, t *port.Turn) []port.Harm {
 	return nil
 }
 
-// isReadAfterOwn reports whether none of golem's two files can come after the setting that a parameter boots with.
+// isReadAfterOwn reports whether another file sets a parameter at boot, whichever of its two file names golem uses.
 func isReadAfterOwn(name string, boots, reset setting) bool {
 	overridesUsual := readAfter(boots.file, parameterFile(name)) && boots != reset && boots.file != lateFile(name)
 	return overridesUsual || readAfter(boots.file, lateFile(name))

@@ -9,7 +9,7 @@ import (
 )
 
 // prepareNewSchedule is called before a step or its undo writes a timer's file. It renews the timer's stamp, so that no later
-// start of the timer takes a time of the new schedule for a missed run. The daemon-reload sees to a timer that is running.
+// start of the timer takes a time of the new schedule for a missed run. systemd.Manager.Reread does the same for a running timer.
 func prepareNewSchedule(w *port.World, m single.Change[State]) error {
 	timer := timerOf(m.Resource)
 	file := systemd.Dir + "/" + timer

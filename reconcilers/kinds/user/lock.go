@@ -6,8 +6,8 @@ import (
 	"golem/reconcilers/port"
 )
 
-// judgeLock looks at a new locked = true for an existing user who keeps SSH keys, and whose glyph does not say when the account closes.
-// An edit that locks no password cannot be meant for the password, so it is refused. Any other lock gets a warning.
+// judgeLock examines a new locked = true for an existing user who keeps SSH keys and has no expires. If the user has no usable
+// password, the lock closes no login, and is refused. If the user has one, the lock gets a warning that the keys still work.
 func (t *turn) judgeLock(g *userTarget) {
 	isLocked := func(args userArguments) bool { return args.locked != nil && *args.locked }
 	isNewLock := t.v.Now.There && isLocked(t.args()) && !isLocked(t.oldArgs())

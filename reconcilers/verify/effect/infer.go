@@ -64,7 +64,8 @@ func (f *Forecast) needsOf(ctx context.Context, w *port.World, c change, before 
 	if readers := f.readers().readersOfChange(c); len(readers) > 0 {
 		for _, p := range f.pendingOf(c, before, readers, f.verifiedEarlier(ctx, w)) {
 			willRun, isPlanned := systemd.Planned(w, p.Unit)
-			if isStopped := isPlanned && !willRun; !isStopped && p.reloadsHarmlessly() && f.lacksTrigger(w, p) {
+			isStopped := isPlanned && !willRun
+			if !isStopped && p.reloadsHarmlessly() && f.lacksTrigger(w, p) {
 				needs = append(needs, p.need(reload))
 			}
 		}

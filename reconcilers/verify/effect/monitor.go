@@ -249,7 +249,8 @@ func (m *Monitor) CheckUnits(ctx context.Context) (key scrolls.Key, err error) {
 	return key, err
 }
 
-// keyOf returns the key of the glyph that declares one of some units, or else of an inferred trigger that has fired on one, or "".
+// keyOf returns the key of a glyph that declares one of the units. Without such a glyph, it returns the key of an inferred trigger
+// that has fired on one of the units, or "".
 func (m *Monitor) keyOf(units []string) (key scrolls.Key) {
 	if g := declaringGlyph(m.world, units); g != nil {
 		return g.Key

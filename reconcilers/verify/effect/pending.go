@@ -113,7 +113,8 @@ func awaitsTrigger(w *port.World, files []Pending) bool {
 	return !slices.ContainsFunc(files, func(p Pending) bool { return p.Fired || !p.hasAppliedTrigger(w, "") })
 }
 
-// hasAppliedTrigger reports whether an applied glyph has a trigger that loads the file. The glyphs of the scroll except do not count.
+// hasAppliedTrigger reports whether an applied glyph has a trigger that loads the file. The parameter except names a
+// scroll whose glyphs do not count.
 func (p Pending) hasAppliedTrigger(w *port.World, except string) bool {
 	for _, unit := range p.units() {
 		record := cmp.Or(w.Record(port.UnitSort, unit), w.Record(port.ProcessSort, strings.TrimSuffix(unit, ".service")))

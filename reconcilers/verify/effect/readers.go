@@ -130,18 +130,19 @@ var mainSettings = pattern.Of(`^/etc/(?:[^/]+/)?([^/]+)\.(?:conf|cfg|ini|ya?ml|t
 func (x *readerIndex) isMainSettings(s *service, file string) bool {
 	name := mainSettings().FindStringSubmatch(file)
 	isDaemonsFile := systemdSettings().MatchString(file) && path.Ext(file) == ".conf"
-	return isDaemonsFile || (name != nil && s.hasName(name[1]) && x.isOwnFile(s.ID, file))
+	isNamedLikeService := name != nil && s.hasName(name[1])
+	return isDaemonsFile || (isNamedLikeService && x.isOwnFile(s.ID, file))
 }
 
 // isOwnFile reports whether a unit's command line names a file, or the unit comes with the package that owns the file's directory.
-// Any other unit may be another program than its name says.
+// The name of a unit alone does not show which program the unit runs.
 func (x *readerIndex) isOwnFile(unit, file string) bool {
 	namesFile := func(s *service) bool { return s.ID == unit && slices.Contains(s.arguments, file) }
 	isUnit := func(s *service) bool { return s.ID == unit }
 	return slices.ContainsFunc(x.services, namesFile) || (host.Beneath(file, "/etc") && slices.ContainsFunc(x.ofPackage(topOf(file)), isUnit))
 }
 
-// ofPackage is servicesOfPackage, which it asks once for each path.
+// ofPackage returns the result of servicesOfPackage for a path, and caches that result.
 func (x *readerIndex) ofPackage(top string) []*service {
 	if _, isKnown := x.byPackage[top]; !isKnown {
 		x.byPackage[top] = x.servicesOfPackage(top)

@@ -35,7 +35,7 @@ func activeUnits(h *host.Host, glob string) (names []string) {
 	return names
 }
 
-// listServices returns the long-running ones of some services. One-off jobs are omitted, because they reread their files at
+// listServices returns the long-running services among the named ones. One-off jobs are omitted, because they reread their files at
 // each run.
 func listServices(h *host.Host, names []string) (all []*service) {
 	if !h.IsUp() || len(names) == 0 {

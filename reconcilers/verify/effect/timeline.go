@@ -227,7 +227,7 @@ func (l *timeline) pendingFiles(earlier []Pending) (all []Pending) {
 	return append(slices.DeleteFunc(omitted, func(p Pending) bool { return slices.ContainsFunc(all, p.isSameFile) }), all...)
 }
 
-// pendingOf pairs a change with those of its readers that run with another version of the file. before is the version at the
+// pendingOf returns a Pending for each reader that runs with another version of the file. before is the version at the
 // start of the run.
 func (l *timeline) pendingOf(c change, before string, readers []reader, earlier []Pending) (all []Pending) {
 	for _, r := range readers {
@@ -246,15 +246,19 @@ func (l *timeline) pendingOf(c change, before string, readers []reader, earlier 
 			p.Loaded = earlier[at].Loaded
 		}
 		isRestored := c.to != "" && c.to == p.Loaded
-		mayBePartlyLoaded := at >= 0 && r.needs == reload && earlier[at].Needs == restart && !earlier[at].ReloadSkipped
+		awaitsRestart := at >= 0 && earlier[at].Needs == restart
+		mayBePartlyLoaded := awaitsRestart && r.needs == reload && !earlier[at].ReloadSkipped
 		if isRestored && mayBePartlyLoaded { // a reload has taken all but the settings that need a restart
 			isRestored, p.Needs, p.startOnly, p.Loaded = false, reload, "", ""
 		}
-		changesNoSetting := at < 0 && l.onlyComments[c.path] && server.settings != "" && !p.reloadsHarmlessly()
-		hasMissedEdit := at < 0 && p.Needs == restart && r.ID != "" && c.editedAt.After(startTimeOf(l.host, r.ID))
+		changesOnlyComments := l.onlyComments[c.path] && server.settings != ""
+		changesNoSetting := at < 0 && changesOnlyComments && !p.reloadsHarmlessly()
+		loadsOnlyAtStart := p.Needs == restart && r.ID != ""
+		hasMissedEdit := at < 0 && loadsOnlyAtStart && c.editedAt.After(startTimeOf(l.host, r.ID))
 		isByOwnTool := c.to == "" && !r.hasProcess // a command like `ufw allow` also applies its change
 		isUnchanged := isRestored || hasMissedEdit || isByOwnTool
-		if isInEffect := isUnchanged || changesNoSetting; !isInEffect && !l.mayWait(p) && !l.isOmitted(p) {
+		isInEffect := isUnchanged || changesNoSetting
+		if !isInEffect && !l.mayWait(p) && !l.isOmitted(p) {
 			all = append(all, p)
 		}
 	}

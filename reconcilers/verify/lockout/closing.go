@@ -108,7 +108,8 @@ func (r Run) stopsSSHD() bool {
 	isStopped := func(t *port.Turn) bool {
 		g := t.Step.Glyphs[0].New
 		isOfSSHD := t.Sort == port.UnitSort && sshServer.hasUnit(t.Resource)
-		return isOfSSHD && g != nil && !isRepair(t) && port.Str(g.Attrs, "state") == "stopped"
+		declaresStop := g != nil && port.Str(g.Attrs, "state") == "stopped"
+		return isOfSSHD && declaresStop && !isRepair(t)
 	}
 	changes := slices.DeleteFunc(r.changes(), func(t *port.Turn) bool { return !sshServer.isChangedBy(t) })
 	units := slices.DeleteFunc(slices.Clone(r.Units), func(u port.UnitEffect) bool { return !sshServer.hasUnit(u.Unit) })

@@ -1,7 +1,7 @@
 // Package lockout judges what a plan does to the ssh login that runs golem.
 //
 // lockout.go finds the changes that may cut that login off, by their paths, units, packages, accounts and commands.
-// closing.go finds those that certainly do. A false alarm of the first costs one login, and one of the second refuses a run.
+// closing.go finds the changes that certainly do. A false alarm in lockout.go costs one login; one in closing.go refuses a run.
 package lockout
 
 import (
@@ -192,7 +192,8 @@ func (s subsystem) isNamedBy(g *scrolls.Glyph) bool {
 	words := commandWord().FindAllString(strings.Join(lines, " "), -1)
 	controlsUnits := slices.ContainsFunc(words, func(word string) bool { return path.Base(word) == "systemctl" || word == "service" })
 	return slices.ContainsFunc(words, func(word string) bool {
-		return matchesAny(s.programs, path.Base(word)) || s.hasPath(word) || (controlsUnits && s.hasUnit(word))
+		isControlledUnit := controlsUnits && s.hasUnit(word)
+		return isControlledUnit || matchesAny(s.programs, path.Base(word)) || s.hasPath(word)
 	})
 }
 

@@ -38,7 +38,9 @@ func checkEntry(a scrolls.Attrs) []scrolls.Problem {
 		problems.Add("key", "Key selects the whole file", "It means the whole file. Declare a file instead, or a member of the list that the file is.")
 	}
 	problems = append(problems, checkWish(a, args)...)
-	if removesKey := args.absent && !args.hasMember && !args.hasWord; removesKey && len(steps) > 0 && steps[len(steps)-1].Place {
+	removesKey := args.absent && !args.hasMember && !args.hasWord
+	endsAtIndex := len(steps) > 0 && steps[len(steps)-1].Place
+	if removesKey && endsAtIndex {
 		problems.Add("key", "List element cannot be removed by its index", "The members behind it would move up, and the next run would take away one more.")
 	}
 	switch {
@@ -76,7 +78,8 @@ func checkWish(a scrolls.Attrs, args entryArguments) []scrolls.Problem {
 		given = append(given, "absent")
 	}
 	hasBlank := strings.Contains(args.word, " ") && (strings.TrimSpace(args.word) != args.word || !EntrySetting(a).QuotesWords())
-	isSeveralWords := hasBlank || strings.ContainsAny(args.word, "\t\r\n\x00") || (args.separator != "" && strings.Contains(args.word, args.separator))
+	containsSeparator := args.separator != "" && strings.Contains(args.word, args.separator)
+	isSeveralWords := hasBlank || containsSeparator || strings.ContainsAny(args.word, "\t\r\n\x00")
 	switch {
 	case args.hasWord && (args.word == "" || isSeveralWords):
 		problems.Add("word", "Value is not a single word", "A word is not empty, and holds no blank and nothing that separates words.")

@@ -48,7 +48,7 @@ type Wish struct {
 	Spelled string
 	// Spot, if set, is the offset that the key had before it was removed. Put inserts the key there again if possible.
 	Spot *int
-	// File is the path of the text. HasFormat and HasDialect are true if the scroll names those.
+	// File is the path of the text. HasFormat and HasDialect are true if the scroll has the arguments format and dialect.
 	File                  string
 	HasFormat, HasDialect bool
 	// IsNewFile is true if the file is missing, so that the text has only golem's edits. A package may still bring the file.
@@ -58,7 +58,7 @@ type Wish struct {
 	// Legacy is true for an entry that golem 1 has applied. It keeps the meaning that it had then, until the scroll changes it.
 	Legacy bool
 
-	// An Editor sets these.
+	// An Editor sets the following fields.
 	anySection    bool           // the key counts in every section, as in php.ini
 	replacesAll   bool           // Value also replaces the lines to which the key's last line adds
 	fields        map[string]any // the fields of the member to remove, in place of Value

@@ -73,7 +73,8 @@ func (s *sheet) stretchGoINI(r *row, content int) {
 	value := strings.TrimSpace(string(s.text[r.keyStart+sign+1 : content]))
 	quote := goINIQuote(value)
 	_, closed := goINIEnd(value)
-	for goesOn := !closed || (quote == "" && strings.HasSuffix(value, `\`)); goesOn && r.end < len(s.text); {
+	isContinued := quote == "" && strings.HasSuffix(value, `\`)
+	for goesOn := !closed || isContinued; goesOn && r.end < len(s.text); {
 		from := r.end
 		content, r.end = lineEnd(s.text, from)
 		line := strings.TrimSpace(string(s.text[from:content]))

@@ -30,7 +30,7 @@ func namesOf(steps []Step) []string {
 
 func withDots(names []string) string { return strings.Join(names, ".") }
 
-// keyLine returns a scroll's argument "key" as a list.
+// keyLine returns a line for a scroll, like key = ["a", "b"].
 func keyLine(names []string) string { return "key = " + scrolls.QuoteAll(names) }
 
 // keyDoubt returns a doubt whose cures are the given keys.
@@ -112,8 +112,8 @@ func existingKeys(v any, names []string) (keys [][]string) {
 	return keys
 }
 
-// containerAt returns how many of the names, joined with dots, lead to an object or a list in v, and that container.
-// It leaves at least one name, and returns 0 if there is no such container.
+// containerAt finds the shortest beginning of a dotted key that names an object or a list in v: "a.b" for a.b.c in {"a.b": {}}.
+// It returns the number of names in that beginning and the container, or 0. The key's last name is never a part of the beginning.
 func containerAt(v any, names []string) (int, any) {
 	for n := 1; n < len(names); n++ {
 		if inner, _ := lookup(v, stepsNamed(withDots(names[:n]))); isContainer(inner) {

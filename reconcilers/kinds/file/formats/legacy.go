@@ -116,7 +116,7 @@ func (e Editor) separatorIn(text []byte, w Wish) string {
 	return strings.Join(p.marks, "")
 }
 
-// cureOf returns an argument that says what today's golem finds out by itself.
+// cureOf returns an argument that changes the glyph without changing its meaning, so that golem applies the entry anew.
 func (e Editor) cureOf(text []byte, today, meant Wish, separator string) string {
 	dialect := meant.Dialect
 	if e.lines != nil && e.lines != keyword {

@@ -55,7 +55,8 @@ func fitsPAM(text string) bool { return !strings.ContainsAny(text, "#\n") }
 func spellPAM(text string, ways []string) string {
 	for _, raw := range ways {
 		shell, ok := readEnv(raw)
-		if bothAgree := ok && shell == text && readPAM(raw) == text; bothAgree || !fitsPAM(text) {
+		bothAgree := ok && shell == text && readPAM(raw) == text
+		if bothAgree || !fitsPAM(text) {
 			return raw
 		}
 	}

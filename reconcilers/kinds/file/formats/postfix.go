@@ -32,7 +32,7 @@ func readPostfix(raw string) string {
 	return strings.Join(parts, " ")
 }
 
-// postfixReference matches a dollar sign with the beginning of what may follow it: a second one, a name, or a name in brackets.
+// postfixReference matches the valid uses of a dollar sign in main.cf: $$, $name, ${name} and $(name).
 var postfixReference = lazyRegexp(`\$(\$|\w|\{[^}]+\}|\([^)]+\))`)
 
 // hasStrayDollar reports whether a value has a "$" that begins no reference to a parameter. Postfix refuses such a value.

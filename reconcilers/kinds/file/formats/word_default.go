@@ -9,8 +9,8 @@ import (
 	"golem/scrolls"
 )
 
-// A key without a line may still have words: the program's default, or those of a section from which its section inherits.
-// A first line replaces them, and an absent word may be among them.
+// A key that no line sets may still have a value: the program's default, or a value inherited from a parent section. A new line
+// for one word would replace that whole value. And a word that is declared absent may be a part of that value.
 
 // A fallback is the value of a key that has no line.
 type fallback struct {
@@ -45,7 +45,7 @@ func (d *lineFormat) fallbackOf(s *sheet, t target, w Wish) (fallback, bool) {
 	return fallback{value, "the program's default"}, isPreset
 }
 
-// onlyLineBreak returns marks if they are a line break, and else "".
+// onlyLineBreak returns "\n" if the only separator in marks is a line break. Otherwise it returns "".
 func onlyLineBreak(marks string) string {
 	if marks == "\n" {
 		return marks

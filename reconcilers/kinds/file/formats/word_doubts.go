@@ -55,7 +55,8 @@ func isCommand(word string) bool { return strings.HasPrefix(strings.TrimLeft(wor
 
 // needsOwnLine reports whether the program would misread a word behind another in a line of the key.
 func (g *Grammar) needsOwnLine(key, word string) bool {
-	return isAmong(key, g.single) || (g == systemdINI.grammar() && isAmong(key, systemdCommands) && isCommand(word))
+	beginsCommand := g == systemdINI.grammar() && isAmong(key, systemdCommands) && isCommand(word)
+	return beginsCommand || isAmong(key, g.single)
 }
 
 // listDoubt doubts a list as the value of a key that takes one value in each line.

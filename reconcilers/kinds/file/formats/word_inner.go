@@ -12,14 +12,15 @@ var assignment = lazyRegexp(`^["']?[A-Za-z_]\w*=`)
 
 // isInnerWord reports whether w's word can only be meant for the value of one of the key's variables.
 func isInnerWord(g *Grammar, key string, w Wish) bool {
-	return g == systemdINI.grammar() && key == "Environment" && w.Separator == "" && !assignment().MatchString(w.Word)
+	holdsVariables := g == systemdINI.grammar() && key == "Environment"
+	return holdsVariables && w.Separator == "" && !assignment().MatchString(w.Word)
 }
 
 // inner narrows a row to the value of the first variable that has w's word, a word that w drops, or the word's old neighbour.
 // It returns the row unchanged if there is no such variable.
 func (v wordRow) inner(raw string, w Wish) wordRow {
 	isMeant := func(s span) bool {
-		return s.word == w.Word || w.Drops(s.word) || s.word == w.After || s.word == w.Before
+		return s.word == w.Word || w.Drops(s.word) || w.isNeighbour(s)
 	}
 	for _, variable := range v.split(raw) {
 		from, to := variable.from+len(assignment().FindString(raw[variable.from:variable.to])), variable.to

@@ -249,7 +249,9 @@ func (f lineWords) change(s *sheet, t target, w Wish) (lineWordsMark, error) {
 		if text == v.text {
 			continue
 		}
-		if isEmptied := len(v.split(text)) == 0 && !v.isInner; isEmptied && (f.d == keyword || isAmong(t.key, g.adds)) {
+		isEmptied := len(v.split(text)) == 0 && !v.isInner
+		lineNeedsWord := f.d == keyword || isAmong(t.key, g.adds)
+		if isEmptied && lineNeedsWord {
 			gone = slices.Insert(gone, 0, i)
 			m.Ops = append(m.Ops, s.cutRow(t, gone, i))
 			continue
@@ -269,7 +271,7 @@ func (f lineWords) change(s *sheet, t target, w Wish) (lineWordsMark, error) {
 func (f lineWords) homeOfWord(s *sheet, rows []int, w Wish) int {
 	for _, i := range rows {
 		v := f.d.wordRowOf(s, s.rows[i], w)
-		if slices.ContainsFunc(v.split(v.text), func(s span) bool { return s.word == w.After || s.word == w.Before }) {
+		if slices.ContainsFunc(v.split(v.text), w.isNeighbour) {
 			return i
 		}
 	}

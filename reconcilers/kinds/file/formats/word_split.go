@@ -189,6 +189,9 @@ func (w Wish) Drops(word string) bool {
 	return hasPrefix && !isOwn
 }
 
+// isNeighbour reports whether w's word belongs right after or before a word of the value.
+func (w Wish) isNeighbour(s span) bool { return s.word == w.After || s.word == w.Before }
+
 // without removes word i from a value, with one of the separators beside it. It prefers to keep line breaks and comments.
 func (p splitter) without(text string, words []span, i int) string {
 	from, to := words[i].from, words[i].to
