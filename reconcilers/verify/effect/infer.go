@@ -63,9 +63,7 @@ func (f *Forecast) Infer(ctx context.Context, w *port.World, turns []*port.Turn)
 func (f *Forecast) needsOf(ctx context.Context, w *port.World, c change, before string, coming *arrivals) (needs []Need) {
 	if readers := f.readers().readersOfChange(c); len(readers) > 0 {
 		for _, p := range f.pendingOf(c, before, readers, f.verifiedEarlier(ctx, w)) {
-			willRun, isPlanned := systemd.Planned(w, p.Unit)
-			isStopped := isPlanned && !willRun
-			if !isStopped && p.reloadsHarmlessly() && f.lacksTrigger(w, p) {
+			if p.reloadsHarmlessly() && f.lacksTrigger(w, p) {
 				needs = append(needs, p.need(reload))
 			}
 		}
