@@ -52,7 +52,7 @@ linters:
         formats:
           files: ["**/reconcilers/kinds/file/formats/*.go"]
           list-mode: lax
-          allow: [golem/e2e/steady]
+          allow: [golem/e2e/steady, golem/internal/hcltext]
           deny:
             - {pkg: golem, desc: "formats knows texts only"}
         e2e:

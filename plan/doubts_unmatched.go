@@ -9,6 +9,7 @@ import (
 
 	"github.com/agext/levenshtein"
 
+	"golem/internal/hcltext"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/triggers"
@@ -126,7 +127,7 @@ func unmatchedTriggers(s *scrolls.Scroll, applied []state.Applied) map[scrolls.K
 		if unknown == nil {
 			continue
 		}
-		line := func(entries []string) string { return t.Argument() + " = " + scrolls.QuoteAll(entries) }
+		line := func(entries []string) string { return t.Argument() + " = " + hcltext.QuoteAll(entries) }
 		h := port.Harm{
 			Argument: t.Argument(), What: fmt.Sprintf("no glyph has the key %q, so %s never fires for it", unknown[0], t.Argument()),
 			Cures: []string{line(corrected)}, Where: "in this block, or declare that glyph",

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"golem/internal/hcltext"
 	"golem/scrolls/shellwords"
 )
 
@@ -28,7 +29,7 @@ func (r *glyphReader) warnOfShellWord(g *Glyph, spec *Attr, list []any, place Pl
 	}
 	line := `"…"`
 	if !isSecret {
-		line = Quote(shellwords.AsLine(argv))
+		line = hcltext.Quote(shellwords.AsLine(argv))
 	}
 	if !spec.OrString {
 		line = `["sh", "-c", ` + line + "]"

@@ -42,18 +42,6 @@ func WriteGlyph(kind Kind, label string, attrs Attrs, secret ...string) []byte {
 	return text
 }
 
-// Quote returns a text as a string of HCL.
-func Quote(text string) string { return string(hclwrite.TokensForValue(cty.StringVal(text)).Bytes()) }
-
-// QuoteAll returns texts as a list of HCL, in one line.
-func QuoteAll(texts []string) string {
-	quoted := make([]string, len(texts))
-	for i, text := range texts {
-		quoted[i] = Quote(text)
-	}
-	return "[" + strings.Join(quoted, ", ") + "]"
-}
-
 // Spellable reports whether HCL can represent text unchanged: it is UTF-8 in normal form C, without NUL bytes.
 func Spellable(text string) bool {
 	return strings.ToValidUTF8(text, "") == text && norm.NFC.IsNormalString(text) && !strings.ContainsRune(text, 0)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode"
 
+	"golem/internal/hcltext"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -156,7 +157,7 @@ func (d *Draft) text(variables []*variable) string {
 		if i == 0 {
 			fmt.Fprintf(&b, "# The values are in %s.\n", SecretsFile)
 		}
-		fmt.Fprintf(&b, "variable %q {\ndescription = %s\ntype = string\nsensitive = true\n}\n", v.name, scrolls.Quote(comment(v.about)))
+		fmt.Fprintf(&b, "variable %q {\ndescription = %s\ntype = string\nsensitive = true\n}\n", v.name, hcltext.Quote(comment(v.about)))
 	}
 	for rest := d.items; len(rest) > 0; {
 		end := 1
@@ -246,7 +247,7 @@ func listOf(texts []string) string {
 	const width = 80
 	all := make([]string, len(texts))
 	for i, text := range texts {
-		all[i] = scrolls.Quote(text)
+		all[i] = hcltext.Quote(text)
 	}
 	if line := strings.Join(all, ", "); len(line) <= width {
 		return "[" + line + "]"
@@ -261,13 +262,13 @@ func textExpression(text, indent string) string {
 	isFlush := strings.TrimLeft(text, " \t\n") == text // HCL removes the indentation that all lines share
 	hasWholeLines := strings.Count(text, "\n") >= 2 && strings.HasSuffix(text, "\n")
 	if !hasWholeLines || !isFlush || strings.ContainsFunc(text, isHidden) {
-		return scrolls.Quote(text)
+		return hcltext.Quote(text)
 	}
 	var b strings.Builder
 	for line := range strings.Lines(strings.NewReplacer("${", "$${", "%{", "%%{").Replace(text)) {
 		switch bare := strings.TrimSpace(line); {
 		case bare == end || (bare == "" && line != "\n"):
-			return scrolls.Quote(text)
+			return hcltext.Quote(text)
 		case bare != "":
 			b.WriteString(indent)
 		}

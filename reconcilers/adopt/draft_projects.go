@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 
+	"golem/internal/hcltext"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kinds/compose"
 	"golem/reconcilers/port"
@@ -73,9 +74,9 @@ func (c *drafter) renderProject(it *item) {
 	delete(it.attrs, "content")
 	switch encoded := port.Str(file.attrs, "content_base64"); {
 	case file.attrs["source"] != nil:
-		it.expressions["content"] = "file(" + scrolls.Quote(file.beside.Name) + ")"
+		it.expressions["content"] = "file(" + hcltext.Quote(file.beside.Name) + ")"
 	case encoded != "" || it.expressions["content_base64"] != "":
-		it.expressions = map[string]string{"content": "base64decode(" + cmp.Or(it.expressions["content_base64"], scrolls.Quote(encoded)) + ")"}
+		it.expressions = map[string]string{"content": "base64decode(" + cmp.Or(it.expressions["content_base64"], hcltext.Quote(encoded)) + ")"}
 	default:
 		maps.Copy(it.attrs, port.Without(file.attrs, "path"))
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strings"
 
+	"golem/internal/hcltext"
 	"golem/scrolls"
 )
 
@@ -36,7 +37,7 @@ const InModuleBlock = "in the module's block"
 func (h Harm) Advice() string {
 	exception := ""
 	if h.Exception != "" {
-		exception = "\nOr, if that is meant, write this in a policy block:\n  ignore_checks = [" + scrolls.Quote(h.Exception) + "]"
+		exception = "\nOr, if that is meant, write this in a policy block:\n  ignore_checks = [" + hcltext.Quote(h.Exception) + "]"
 	}
 	if len(h.Cures) == 0 {
 		return h.Where + exception
@@ -64,5 +65,5 @@ func (h Harm) ShortAdvice() string {
 
 // RemovalOfLine returns a cure that takes a line out of a file.
 func RemovalOfLine(file, line string) string {
-	return "line " + scrolls.Quote(file) + " {\n  line   = " + scrolls.Quote(line) + "\n  ensure = \"absent\"\n}"
+	return "line " + hcltext.Quote(file) + " {\n  line   = " + hcltext.Quote(line) + "\n  ensure = \"absent\"\n}"
 }

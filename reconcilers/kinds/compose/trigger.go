@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/hcltext"
 	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -78,7 +79,7 @@ func (t *turn) harmsOfLateFile(g *scrolls.Glyph) []port.Harm {
 	if n, err := t.w.Look(file); err == nil && n.Type == host.Absent {
 		return []port.Harm{{
 			What: lead + "docker would create a directory in its place", Where: "above the project, by moving its block there",
-			Cures: []string{"file " + scrolls.Quote(file) + " { … }"},
+			Cures: []string{"file " + hcltext.Quote(file) + " { … }"},
 		}}
 	}
 	hasOtherContent := func(l state.Layer) bool {
@@ -89,7 +90,7 @@ func (t *turn) harmsOfLateFile(g *scrolls.Glyph) []port.Harm {
 		return nil
 	}
 	keys := append(slices.Clone(t.args.restartOn), string(g.Key))
-	return []port.Harm{{What: lead + "it would keep the old content", Cures: []string{"restart_on = " + scrolls.QuoteAll(keys)}}}
+	return []port.Harm{{What: lead + "it would keep the old content", Cures: []string{"restart_on = " + hcltext.QuoteAll(keys)}}}
 }
 
 // Foretell is a part of the port.ResourceType.

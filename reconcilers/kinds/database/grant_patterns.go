@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/hcltext"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -23,7 +24,7 @@ func harmsOfGrantPatterns(g *scrolls.Glyph) []port.Harm {
 		if database == "*" {
 			database = "NAME"
 		}
-		corrected = append(corrected, fmt.Sprintf("%s = %q", scrolls.Quote(database), grants[name]))
+		corrected = append(corrected, fmt.Sprintf("%s = %q", hcltext.Quote(database), grants[name]))
 	}
 	if pattern == "" {
 		return nil

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/hcltext"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kinds/file/edit"
 	"golem/reconcilers/port"
@@ -92,7 +93,7 @@ func mistypedPathHarms(w *port.World, t *port.Turn) (all []port.Harm) {
 	}
 	h := port.Harm{
 		Argument: "path", What: fmt.Sprintf("there is no file %s in which match could find a line", host.Quoted(t.Resource)),
-		Cures: []string{fmt.Sprintf("file %s {\n  content   = \"\"\n  overwrite = false\n}", scrolls.Quote(t.Resource))},
+		Cures: []string{fmt.Sprintf("file %s {\n  content   = \"\"\n  overwrite = false\n}", hcltext.Quote(t.Resource))},
 		Where: "above this block if the file is to be new",
 	}
 	if similar := scrolls.Likeliest(t.Resource, port.PlannedFiles{World: w}.Glob(path.Dir(t.Resource)+"/*")); similar != "" {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/hcltext"
 	"golem/internal/pattern"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kinds/file/edit"
@@ -77,7 +78,7 @@ func grubHarms(w *port.World, t *port.Turn, g *scrolls.Glyph) []port.Harm {
 		isMeant := g.Kind == FileKind.Name && (!t.Acts || len(glyphsAfterRun(w, winner.file)) > 0)
 		all = append(all, port.Harm{
 			What: what, Left: "it has no effect: " + what, Where: "beside this block",
-			Cures:      []string{fmt.Sprintf("line %s { line = %s }", scrolls.Quote(last), scrolls.Quote(own.name+`="`+value+`"`))},
+			Cures:      []string{fmt.Sprintf("line %s { line = %s }", hcltext.Quote(last), hcltext.Quote(own.name+`="`+value+`"`))},
 			IsDoubtful: isMeant || port.Secret(g) || w.CommandMentions(winner.file),
 		})
 	}
@@ -107,7 +108,7 @@ func grubWordHarms(files port.PlannedFiles, t *port.Turn, g *scrolls.Glyph) []po
 	what := "update-grub also reads " + host.Quoted(source) + ", which has this word"
 	return []port.Harm{{
 		What: what, Left: "it has no effect: " + what, Where: "in a copy of this entry",
-		Cures: []string{"path = " + scrolls.Quote(source)}, IsDoubtful: port.Secret(g) || files.World.CommandMentions(source),
+		Cures: []string{"path = " + hcltext.Quote(source)}, IsDoubtful: port.Secret(g) || files.World.CommandMentions(source),
 	}}
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/hcltext"
 	"golem/reconcilers/kinds/file/edit"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/sshd"
@@ -133,11 +134,11 @@ func removalOfSshdLine(w *port.World, config sshd.Config, l sshd.Line) string {
 	if !hasTwin {
 		return port.RemovalOfLine(l.File, textOf(l))
 	}
-	key := scrolls.Quote(l.Text[:len(l.Keyword)])
+	key := hcltext.Quote(l.Text[:len(l.Keyword)])
 	if l.InMatch {
-		key = fmt.Sprintf("[%s, %s]", scrolls.Quote(l.MatchLine), key)
+		key = fmt.Sprintf("[%s, %s]", hcltext.Quote(l.MatchLine), key)
 	}
-	return fmt.Sprintf("entry %s {\n  key    = %s\n  absent = true\n}", scrolls.Quote(l.File), key)
+	return fmt.Sprintf("entry %s {\n  key    = %s\n  absent = true\n}", hcltext.Quote(l.File), key)
 }
 
 // strandedSetting returns the harm of a line or a region that is meant for all connections, and lands in the Match block at

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"golem/internal/hcltext"
 	"golem/reconcilers/port"
-	"golem/scrolls"
 )
 
 const zoneLink, zoneNameFile = "/etc/localtime", "/etc/timezone"
@@ -24,7 +24,7 @@ func staleZoneNameHarms(w *port.World, t *port.Turn) []port.Harm {
 	}
 	h := port.Harm{
 		Argument: "target", What: fmt.Sprintf("%s still names %.40q, and programs like Java read that file", zoneNameFile, old),
-		Cures: []string{fmt.Sprintf("file %q { content = %s }", zoneNameFile, scrolls.Quote(zone+"\n"))}, Where: "beside this block",
+		Cures: []string{fmt.Sprintf("file %q { content = %s }", zoneNameFile, hcltext.Quote(zone+"\n"))}, Where: "beside this block",
 	}
 	if len(w.Claims(zoneNameFile)) > 0 {
 		h.Where = "in place of that file's block"

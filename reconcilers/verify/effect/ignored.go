@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/hcltext"
 	"golem/internal/pattern"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/rootfs"
 	"golem/reconcilers/system/configtest"
-	"golem/scrolls"
 )
 
 // A nameRule has the file names that a program accepts in its directories, by default below /etc.
@@ -86,7 +86,7 @@ func whyIgnored(h *host.Host, file string, n host.Node) mistake {
 		}
 	}
 	if rule.reader != "" {
-		add(!rule.accepts().MatchString(path.Base(file)), "its name "+rule.rule, "path = "+scrolls.Quote(rule.acceptedPath(file)))
+		add(!rule.accepts().MatchString(path.Base(file)), "its name "+rule.rule, "path = "+hcltext.Quote(rule.acceptedPath(file)))
 	}
 	hasMode := func(bits int) bool { return n.Mode != host.Any && n.Mode&bits != 0 }
 	isOtherThanRoot := func(id int) bool { return h.Booted && id != 0 && id != host.Any }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/hcltext"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -111,7 +112,7 @@ func beforeLine(words []string) string {
 	for _, word := range words {
 		quoted = append(quoted, regexp.QuoteMeta(word))
 	}
-	return "before = " + scrolls.Quote(`^\s*`+strings.Join(quoted, `\s+`)+`\s`)
+	return "before = " + hcltext.Quote(`^\s*`+strings.Join(quoted, `\s+`)+`\s`)
 }
 
 // addressOf parses an IP address, and returns the invalid address for any other text.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/hcltext"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -36,7 +37,7 @@ func whyAddressIsHidden(g *scrolls.Glyph, own, above []string, number int) *port
 	}
 	hasOtherNames := slices.ContainsFunc(above[1:], func(name string) bool { return !isOwn(name) })
 	if g.Kind == LineKind.Name && g.Attrs["match"] == nil && !hasOtherNames {
-		h.Cures = []string{"match = " + scrolls.Quote(`^[^#]*\s`+regexp.QuoteMeta(name)+`(\s|$)`) + " # replaces that line"}
+		h.Cures = []string{"match = " + hcltext.Quote(`^[^#]*\s`+regexp.QuoteMeta(name)+`(\s|$)`) + " # replaces that line"}
 	}
 	return h
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"golem/scrolls"
+	"golem/internal/hcltext"
 )
 
 // doubtOf returns why the file's program may not read an edit as w means it, or nil. text and out are the texts before and
@@ -54,7 +54,7 @@ func (d *lineFormat) formatDoubt(s *sheet, t target, _ []byte, w Wish) *Doubt {
 		return nil
 	}
 	if IsNamed(w.File, ShellFragments) {
-		return &Doubt{Argument: "key", What: "a shell reads this file, and its variables have no section", Cures: []string{"key = " + scrolls.Quote(t.key)}}
+		return &Doubt{Argument: "key", What: "a shell reads this file, and its variables have no section", Cures: []string{"key = " + hcltext.Quote(t.key)}}
 	}
 	pairs, others := 0, 0
 	for _, r := range s.rows {
@@ -84,7 +84,7 @@ func (d *lineFormat) sectionDoubt(s *sheet, t target, _ []byte, _ Wish) *Doubt {
 	for b := 1; b < len(s.blocks); b++ {
 		if d.chosen(s, b, t) {
 			lines = append(lines, fmt.Sprint(placeOf(s.text, s.rows[s.blocks[b].head].start, "").Line))
-			cures = append(cures, fmt.Sprintf("key = [%s, %d, %s]", scrolls.Quote(t.block), place, scrolls.Quote(t.key)))
+			cures = append(cures, fmt.Sprintf("key = [%s, %d, %s]", hcltext.Quote(t.block), place, hcltext.Quote(t.key)))
 		}
 		if d.sameBlock(s, s.blocks[b].name, t.block) {
 			place++
@@ -159,7 +159,7 @@ func (d *lineFormat) memberDoubt(s *sheet, t target, rows []int, w Wish) *Doubt 
 	if err != nil {
 		return nil
 	}
-	doubt := &Doubt{Argument: "member", Where: "in place of member", Cures: []string{"word = " + scrolls.Quote(member)}}
+	doubt := &Doubt{Argument: "member", Where: "in place of member", Cures: []string{"word = " + hcltext.Quote(member)}}
 	if !w.Absent {
 		if len(rows) < 2 || !g.overrides || isAmong(t.key, g.adds+" "+g.repeats) {
 			return nil
@@ -168,7 +168,7 @@ func (d *lineFormat) memberDoubt(s *sheet, t target, rows []int, w Wish) *Doubt 
 		if strings.ContainsAny(member, whiteSpace) {
 			doubt.Cures = nil
 		}
-		doubt.Cures = append(doubt.Cures, "value = "+scrolls.Quote(member)+" # to replace the old value")
+		doubt.Cures = append(doubt.Cures, "value = "+hcltext.Quote(member)+" # to replace the old value")
 		return doubt
 	}
 	if len(rows) == 0 && isAmong(t.key, g.restricts) {
@@ -185,7 +185,7 @@ func (d *lineFormat) memberDoubt(s *sheet, t target, rows []int, w Wish) *Doubt 
 		// The other words may be options of the first, as in chrony's "server a iburst".
 		mayHaveOptions := (d == keyword && w.Dialect == "") || g.needsOwnLine(t.key, member)
 		if place == 0 && mayHaveOptions {
-			doubt.Cures = []string{"member = " + scrolls.Quote(s.raw(s.rows[i])) + " # to remove that line"}
+			doubt.Cures = []string{"member = " + hcltext.Quote(s.raw(s.rows[i])) + " # to remove that line"}
 		}
 		return doubt
 	}

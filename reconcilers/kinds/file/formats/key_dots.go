@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"golem/scrolls"
+	"golem/internal/hcltext"
 )
 
 // A key like "network.host" may be two steps, or one name with a dot. This file decides that for JSON, YAML and TOML, and
@@ -31,7 +31,7 @@ func namesOf(steps []Step) []string {
 func withDots(names []string) string { return strings.Join(names, ".") }
 
 // keyLine returns a line for a scroll, like key = ["a", "b"].
-func keyLine(names []string) string { return "key = " + scrolls.QuoteAll(names) }
+func keyLine(names []string) string { return "key = " + hcltext.QuoteAll(names) }
 
 // keyDoubt returns a doubt whose cures are the given keys.
 func keyDoubt(what string, keys ...[]string) *Doubt {

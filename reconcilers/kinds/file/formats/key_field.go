@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"golem/scrolls"
+	"golem/internal/hcltext"
 )
 
 // choosesItem reports whether a step of w's key chooses an item of a JSON, YAML or TOML list by its fields.
@@ -90,7 +90,7 @@ func (e Editor) makeItem(text []byte, w Wish) ([]byte, json.RawMessage, error) {
 	}
 	return out, WithReading(receipt, Reading{MadeItem: true, Doubt: &Doubt{
 		Argument: "key", What: "the file is missing, so no item has these fields", Where: "before this block",
-		Cures: []string{"file " + scrolls.Quote(w.File) + ` { source = "FILE" }`},
+		Cures: []string{"file " + hcltext.Quote(w.File) + ` { source = "FILE" }`},
 	}}), nil
 }
 

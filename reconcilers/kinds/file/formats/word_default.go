@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"golem/scrolls"
+	"golem/internal/hcltext"
 )
 
 // A key that no line sets may still have a value: the program's default, or a value inherited from a parent section. A new line
@@ -135,7 +135,7 @@ func (f fallback) firstDoubt(g *Grammar, key string, w Wish) *Doubt {
 	switch edit := (wordEdit{isPlaced: find(p.split(f.value), w.Word) >= 0}); {
 	case isAmong(key, g.single):
 		doubt.What += ", " + f.value
-		doubt.Cures = []string{valueLine(word) + aloneNote, "member = " + scrolls.Quote(w.Word) + " # with an entry for each other line"}
+		doubt.Cures = []string{valueLine(word) + aloneNote, "member = " + hcltext.Quote(w.Word) + " # with an entry for each other line"}
 		return doubt
 	case f.value == "" && g == fail2banINI.grammar():
 		doubt.Cures = []string{valueLine("%(known/" + key + ")s" + p.join + word)}
@@ -192,7 +192,7 @@ func inPlaceOfWord(w Wish) string {
 func valueLine(text string) string {
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
-		lines[i] = scrolls.Quote(strings.TrimSpace(line))
+		lines[i] = hcltext.Quote(strings.TrimSpace(line))
 	}
 	if len(lines) == 1 {
 		return "value = " + lines[0]

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"golem/scrolls"
+	"golem/internal/hcltext"
 )
 
 // wordDoubt takes a value before and after an edit of a word. It doubts a new separator that nothing shows, and the
@@ -73,7 +73,7 @@ func listDoubt(w Wish) *Doubt {
 	}
 	return &Doubt{
 		Argument: "value", What: g.reader() + " takes one value in each line of this key", Where: "in place of value",
-		Cures: []string{"member = " + scrolls.Quote(first) + " # and an entry for each other line"},
+		Cures: []string{"member = " + hcltext.Quote(first) + " # and an entry for each other line"},
 	}
 }
 
@@ -104,12 +104,12 @@ func (d *lineFormat) placeDoubt(s *sheet, t target, out []byte, w Wish) *Doubt {
 	case isInnerWord(g, t.key, w) && !slices.ContainsFunc(now, func(v wordRow) bool { return v.isInner }):
 		return &Doubt{
 			Argument: "word", What: "systemd ignores a word that is outside every variable", Where: inPlaceOfWord(w),
-			Cures: []string{"member = " + scrolls.Quote(`"NAME=… `+w.Word+`"`) + " # the whole variable"},
+			Cures: []string{"member = " + hcltext.Quote(`"NAME=… `+w.Word+`"`) + " # the whole variable"},
 		}
 	case isSecond && g.needsOwnLine(t.key, w.Word) && !isArgument:
 		doubt := &Doubt{
 			Argument: "word", What: g.reader() + " takes one value in each line of this key", Where: inPlaceOfWord(w),
-			Cures: []string{"member = " + scrolls.Quote(w.Word)},
+			Cures: []string{"member = " + hcltext.Quote(w.Word)},
 		}
 		if isAmong(t.key, systemdCommands) {
 			doubt.Cures = append(doubt.Cures, `separator = " " # beside word, if that is an argument`)
@@ -143,7 +143,7 @@ func (d *lineFormat) twinDoubt(_ *sheet, t target, out []byte, w Wish) *Doubt {
 			if !w.Drops(other.word) && !g.isTwin(t.key, other.word, w.Word) {
 				continue
 			}
-			cure := "word = " + scrolls.Quote(other.word)
+			cure := "word = " + hcltext.Quote(other.word)
 			if !isOwn {
 				cure = keyLine([]string{s.blocks[r.block].name, r.key})
 			}

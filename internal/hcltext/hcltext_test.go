@@ -1,4 +1,4 @@
-package scrolls
+package hcltext
 
 import (
 	"testing"
