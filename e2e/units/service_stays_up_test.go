@@ -22,8 +22,8 @@ process "two" { command = ["/bin/sh", "-c", %q] }
 check "command" { run = ["true"] }
 `, staysUp, second))
 	}
-	// The second unit ends when the leaf's last glyph is there, which is after its own step.
-	declare("1m", "until [ -e /etc/last ]; do sleep 0.1; done; exit 7")
+	// The second unit ends a while after the leaf's last glyph is there, so that the watch has begun.
+	declare("1m", "until [ -e /etc/last ]; do sleep 0.1; done; sleep 2; exit 7")
 	m.Write(machine.Site+"/more.hcl", `file "/etc/last" { content = "" }`+"\n")
 	a := m.Golem(3, "apply", "--auto-approve", machine.Site)
 	said := strings.Join(strings.Fields(a.Stdout+a.Stderr), " ")
