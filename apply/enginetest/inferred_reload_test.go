@@ -96,3 +96,20 @@ func TestAChangeThatNeedsARestartIsRefusedWithALineThatWorks(t *testing.T) {
 		t.Errorf("shop has had %v:\n%s", h.Loads("shop.service"), applytest.ReportText(t, r))
 	}
 }
+
+func TestAnUnknownServerIsNotReloadedUnasked(t *testing.T) {
+	t.Parallel()
+	h := newInferringHost(t)
+	h.WriteFile(t, applytest.LibUnits+"shop.service", shopUnit+"ExecReload=/fake/reads\n")
+	h.WriteFile(t, "/etc/shop.conf", "old")
+	h.Ctl("start", "shop.service")
+	_, err := h.plan(applytest.LeafOf("a", applytest.FileGlyph("/etc/shop.conf", "new")))
+	want := []string{`service "shop.service" { reload_on = ["/etc/shop.conf"] }`}
+	if refusal, isRefused := errors.AsType[*plan.Refusal](err); !isRefused || !slices.Equal(refusal.Cures, want) {
+		t.Errorf("the plan ends with %v, want the cure %s", err, want)
+	}
+	byHand := applytest.Glyph("command", scrolls.Attrs{"name": "load", "run": []any{"systemctl", "reload", "shop"}})
+	if _, err := h.plan(applytest.LeafOf("a", applytest.FileGlyph("/etc/shop.conf", "new"), byHand)); err != nil {
+		t.Errorf("with a command that reloads the server: %v", err)
+	}
+}

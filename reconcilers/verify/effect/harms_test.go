@@ -35,3 +35,25 @@ func TestAUnitThatOnlyABootRestartsGetsNoTriggerAsItsCure(t *testing.T) {
 		t.Errorf("%+v", f)
 	}
 }
+
+func TestOnlyALaterCommandThatReloadsOrNamesTheServiceMayLoadAFile(t *testing.T) {
+	p := Pending{Unit: "shop.service", At: 2}
+	for c, want := range map[command]bool{
+		{at: 3, line: "systemctl reload shop"}: true,
+		{at: 3, line: "pkill -USR1 shop"}:      true,
+		{at: 1, line: "systemctl reload shop"}: false,
+		{at: 3, line: "touch /tmp/done"}:       false,
+	} {
+		if got := p.mayBeLoadedBy(c); got != want {
+			t.Errorf("%+v: %t", c, got)
+		}
+	}
+}
+
+func TestACopyOrAClientsFileIsNoSettingOfANewServer(t *testing.T) {
+	for file, want := range map[string]bool{"/etc/nginx/conf.d/a.conf": true, "/etc/nginx/conf.d/a.conf.bak": false, "/etc/mysql/conf.d/mysql.cnf": false} {
+		if got := isLikeSettings(file); got != want {
+			t.Errorf("%s: %t", file, got)
+		}
+	}
+}
