@@ -39,6 +39,10 @@ type Options struct {
 	// HasLaterScroll and FollowsChanges place the run among those of a host's several scrolls: another scroll comes next, or an
 	// earlier one has changed the host.
 	HasLaterScroll, FollowsChanges bool
+	// FollowsPlans is true if the run only plans, and earlier scrolls have changes that they have not made yet.
+	FollowsPlans bool
+	// UndoOrder is revisions.Undo.Order, for a rollback or a destroy.
+	UndoOrder []string
 	// Try runs eligible commands in a sandbox while planning, so that the plan shows the files that they change.
 	Try bool
 	// Refreshed means that data like apt's package lists was already updated for this plan, and is not fetched again.
@@ -265,6 +269,9 @@ func (e *engine) start() error {
 			e.events.outputs.flush(e.writer, &e.record.Run)
 		}
 	})
+	if err := e.journalList(); err != nil {
+		return err
+	}
 	return e.journalMovedDirs()
 }
 
@@ -295,6 +302,11 @@ func (e *engine) execute(ctx context.Context) error {
 	}
 	if err := e.useCheckpoints(x); err != nil {
 		return err
+	}
+	if len(e.plan.HandOvers) > 0 { // they need a revision, even without a step
+		if err := x.ensureBegun(); err != nil {
+			return err
+		}
 	}
 	err = x.run(ctx)
 	x.undoer.times.restore(x.hasDueTrigger)

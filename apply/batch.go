@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -326,7 +327,7 @@ func (x *executor) replanBatch(ctx context.Context, b *batch) ([]*port.Turn, err
 		}
 	}
 	for _, t := range turns { // steps that remove by-products, like parent directories, have no leaf yet
-		t.Step.Lineage, t.Step.Leaf = x.record.Lineage, b.leaf
+		t.Step.Lineage, t.Step.Leaf = cmp.Or(t.Lineage, x.record.Lineage), b.leaf
 		x.labelSharedParts(t.Step)
 		if err := checkApproved(t); err != nil {
 			return turns, err

@@ -78,7 +78,7 @@ func (e *engine) commitRevision() error {
 func (e *engine) finishEmptyPlan() error {
 	// Skip even journal-only updates if --no-repeat blocked every change, or while a run awaits golem confirm.
 	if !e.allBlocked && e.plan.Pending == nil {
-		if err := e.journalUpdates(); err != nil {
+		if err := errors.Join(e.journalUpdates(), e.journalList()); err != nil {
 			return err
 		}
 	}

@@ -31,6 +31,7 @@ type planner struct {
 	saved  savedDiff
 
 	addresses addresses.Checker
+	list      *scrolls.List // the host's scrolls, or nil; set by planOnce for an undo
 }
 
 // A planResult is a plan with everything that its execution needs.
@@ -45,7 +46,7 @@ type planResult struct {
 }
 
 func newPlanner(o Options, events *emitter, store *store, report *Report, saved savedDiff) *planner {
-	return &planner{Options: o, events: events, store: store, report: report, saved: saved}
+	return &planner{Options: o, events: events, store: store, report: report, saved: saved, list: o.scrollList()}
 }
 
 // run makes the plan, compares it with the saved plan, and leaves out the changes that must not be repeated.
@@ -84,6 +85,13 @@ func (pl *planner) planOnce(ctx context.Context) error {
 		}
 		pl.Run.Command, pl.Run.Target, pl.Run.Source = state.CommandRollback, target.Revision, pl.Scroll.Source
 	}
+	if pl.Back != nil || pl.Destroy {
+		undo := revisions.Undo{Order: pl.UndoOrder, Undoes: pl.Run.Origin.Undoes}
+		if pl.list, err = undo.List(pl.Journal, snap, pl.Lineage, target); err != nil {
+			return err
+		}
+	}
+	snap = plan.AfterHandOvers(snap, pl.list)
 	plan.LearnSecrets(&pl.Host.Secrets, pl.Scroll, snap, nil)
 	defer pl.events.beginActivity(Activity{What: "looking at the host"})()
 	w := port.NewWorld(pl.Host, pl.store)
@@ -170,7 +178,7 @@ func (pl *planner) buildPlan(ctx context.Context, w *port.World, snap *state.Sna
 	p, err := plan.Make(plan.Input{
 		Context: ctx, Ignored: ignored,
 		Scroll: pl.Scroll, Policies: pl.Policies, Lineage: pl.Lineage, Source: pl.Run.Source, Host: pl.HostName, Snapshot: snap, World: w,
-		NoObserve: pl.NoObserve, Choice: pl.Choice, Back: target.Back(), History: pl.Journal,
+		NoObserve: pl.NoObserve, Choice: pl.Choice, Back: target.Back(), History: pl.Journal, List: pl.list, FollowsPlans: pl.FollowsPlans,
 	})
 	if err != nil {
 		return err
@@ -180,6 +188,7 @@ func (pl *planner) buildPlan(ctx context.Context, w *port.World, snap *state.Sna
 	if snap, err = pl.Journal.Snapshot(); err != nil { // plan.Make modified the first snapshot's ledger
 		return err
 	}
+	snap = snap.After(p.NewHandOvers)
 	for _, dir := range p.MovedDirs {
 		snap.Follow(dir)
 	}
@@ -240,7 +249,7 @@ func (pl *planner) planAvailable(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	part := plan.Part{Scroll: pl.Scroll, Lineage: pl.Lineage, Applied: snap.Applied, Choice: pl.Choice}
+	part := plan.Part{Scroll: pl.Scroll, Lineage: pl.Lineage, Applied: plan.AfterHandOvers(snap, pl.list).Applied, Choice: pl.Choice}
 	pl.excluded, err = plan.RetryWithoutUnavailable(ctx, part, func(choice *plan.Choice) error {
 		pl.Choice = choice
 		return pl.planWhenOnline(ctx)

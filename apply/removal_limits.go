@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -113,23 +114,17 @@ func (e *ManyRemovesError) Hint() string {
 	return fmt.Sprintf("if you want that, set policy { max_removes = %d }, run it at a terminal, or use golem destroy", e.Removes)
 }
 
-// checkMaxRemoves refuses an unattended run that would remove more than max_removes glyphs. The default limit is half
+// checkMaxRemoves refuses an unattended run that would remove more than max_removes glyphs, in all scrolls of the host. The default limit is half
 // of the managed glyphs, but at least 20. A destroy, a rollback and an explicitly empty scroll are exempt. The limit
 // does apply to a scroll whose for_each happens to yield nothing.
 func (e *engine) checkMaxRemoves() error {
-	isEmptyScroll := e.Scroll == nil || (len(e.Scroll.Glyphs()) == 0 && !e.Scroll.Written)
-	isDeliberate := e.Destroy || e.Back != nil || isEmptyScroll
+	isDeliberate := e.Destroy || e.Back != nil || e.Scroll == nil
 	if !e.Unattended || isDeliberate {
 		return nil
 	}
-	s := e.plan.Summary()
-	managed := s.Remove + s.Replace + s.Repair + s.Unchanged + e.plan.LeftOut.StaysInForce()
-	limit := max(20, managed/2)
-	if policy, ok := e.Scroll.Policies[""]; ok && policy.MaxRemoves >= 0 {
-		limit = policy.MaxRemoves
-	}
-	if s.Remove > limit {
-		return &ManyRemovesError{s.Remove, managed}
+	removes, managed, limit := e.removalsOfHost()
+	if removes > *cmp.Or(limit, new(max(20, managed/2))) {
+		return &ManyRemovesError{removes, managed}
 	}
 	return nil
 }

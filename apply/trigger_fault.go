@@ -369,7 +369,7 @@ func (s *triggerSearch) end(ctx context.Context) error {
 		s.clearSuspects()
 		for _, c := range s.suspects {
 			if c.earlier != nil && c.isApplied() {
-				x.report.leaf(c.leaf).noteUnproven(c.earlier.Revision)
+				x.report.leaf(c.leaf).noteUnproven(c.earlier)
 			}
 		}
 	}

@@ -28,6 +28,7 @@ func newTriggerQueue(p *plan.Plan, stored *dueSet, writer *journalWriter, isLive
 	for _, d := range p.LeftDue {
 		writer.enqueue(stored.add(due.ID{Leaf: d.Leaf, Name: d.Name}, d.Step))
 	}
+	takeOverDue(p, writer)
 	for id := range stored.rows {
 		if !q.IsDue(id) {
 			writer.enqueue(stored.clear(id))

@@ -148,7 +148,7 @@ func turnToRepeat(s *state.Step) *port.Turn {
 // its resources anew.
 func (x *executor) failUnproven(change *plan.Unproven, u *undoRequest, failure error) {
 	r := x.report.leaf(change.Leaf)
-	r.noteUnproven(change.Revision)
+	r.noteUnproven(change)
 	r.isUnprovenUndone = true
 	written := resourcesOf(x.appliedSteps(nil)[change.Leaf])
 	lost := slices.DeleteFunc(slices.Clone(u.steps), func(s *state.Step) bool { return written[host.RecordKey(s.Sort, s.Resource)] })
@@ -167,8 +167,11 @@ func (x *executor) failUnproven(change *plan.Unproven, u *undoRequest, failure e
 	r.undoneSteps, r.hasLostChange = r.undoneSteps+len(lost), true
 	x.events.leafFailed(x.report, change.Leaf, failure)
 	x.report.addUndoResult(u)
-	x.report.Notes = append(x.report.Notes, fmt.Sprintf(
-		"golem has undone the change of %s from revision %d. That run had ended before the change's triggers passed.", change.Leaf, change.Revision))
+	note := fmt.Sprintf("golem has undone the change of %s from revision %d. That run had ended before the change's triggers passed.", change.Leaf, change.Revision)
+	if change.Scroll != "" {
+		note = fmt.Sprintf("golem has undone the change of %s from revision %d of the scroll %s.", change.Leaf, change.Revision, change.Scroll)
+	}
+	x.report.Notes = append(x.report.Notes, note)
 	isInPlan := slices.ContainsFunc(x.plan.Leaves, func(l *plan.Leaf) bool { return l.Path == change.Leaf })
 	if r.Outcome == Settled || !isInPlan { // any other leaf has failed already, or is still to end
 		x.endLeaf(change.Leaf, r.successOutcome())
@@ -176,6 +179,9 @@ func (x *executor) failUnproven(change *plan.Unproven, u *undoRequest, failure e
 }
 
 // noteUnproven records that a unit has failed on the leaf's change of an earlier revision.
-func (l *LeafReport) noteUnproven(revision int) {
-	l.UnprovenSince = min(cmp.Or(l.UnprovenSince, revision), revision)
+// The revisions of another scroll have other numbers, so they do not count.
+func (l *LeafReport) noteUnproven(change *plan.Unproven) {
+	if change.Scroll == "" {
+		l.UnprovenSince = min(cmp.Or(l.UnprovenSince, change.Revision), change.Revision)
+	}
 }

@@ -46,7 +46,7 @@ func (x *executor) noteLoadedIfWorse(ctx context.Context) {
 	}
 	for _, change := range x.history.loaded {
 		if len(change.Steps) > 0 {
-			x.report.leaf(change.Leaf).noteUnproven(change.Revision)
+			x.report.leaf(change.Leaf).noteUnproven(change)
 		}
 	}
 }

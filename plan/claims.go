@@ -37,7 +37,8 @@ func (pl *planner) warnOfHeldClaims() {
 	for _, lineage := range slices.Sorted(maps.Keys(pl.snap.Claims)) {
 		for _, words := range pl.snap.Claims[lineage] {
 			for _, word := range words {
-				if lineage != pl.Lineage {
+				givesKeys := slices.ContainsFunc(pl.plan.HandOvers, func(h HandOverView) bool { return h.From == lineage })
+				if lineage != pl.Lineage && !givesKeys {
 					holders[word] = lineage
 				}
 			}

@@ -20,7 +20,7 @@ import (
 // knownKeys holds the keys that a trigger can watch.
 type knownKeys struct {
 	declared  []scrolls.Key
-	all       []scrolls.Key    // the declared keys, and those that any scroll has applied
+	all       []scrolls.Key    // the declared keys, those of the host's list, and those that any scroll has applied
 	glyphs    []*scrolls.Glyph // of the keys in all, except the held ones
 	spellings map[string]bool
 	paths     map[string]bool // the paths of all keys, and the directories above them
@@ -41,6 +41,11 @@ func collectKnownKeys(s *scrolls.Scroll, applied []state.Applied) *knownKeys {
 		k.add(key)
 		if port.IsPattern(string(key)) {
 			k.patterns.On = append(k.patterns.On, string(key))
+		}
+	}
+	for _, other := range s.List.Others(s.Name) {
+		for _, g := range other.Glyphs {
+			k.add(g.Key)
 		}
 	}
 	for i := range applied {

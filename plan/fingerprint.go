@@ -35,6 +35,9 @@ func (p *Plan) Prints() ([]Fingerprint, error) {
 			if leaf.Path == WaveLeaf && t.ByProduct() && !t.Acts {
 				continue
 			}
+			if t.Step == nil && slices.ContainsFunc(t.Noops, p.isEditedJointly) { // the earlier scroll's plan has the change
+				continue
+			}
 			one, err := fingerprintOf(leaf.Path, t)
 			if err != nil {
 				return nil, err
@@ -105,7 +108,12 @@ func (p *Plan) globalFingerprint() (Fingerprint, error) {
 		checks = append(checks, c.Leaf+c.Name())
 	}
 	for _, u := range p.Updates {
-		updates = append(updates, string(u.Key)+u.Leaf)
+		if !p.isEditedJointly(u.Key) {
+			updates = append(updates, string(u.Key)+u.Leaf)
+		}
+	}
+	for _, h := range p.HandOvers {
+		updates = append(updates, fmt.Sprint(h))
 	}
 	does, err := hashOf(due, checks, updates, p.Effects(), p.Summary(), p.LeftOut)
 	return Fingerprint{What: "pending triggers, checks and records", Name: "(rest)", Does: does}, err

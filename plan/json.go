@@ -52,6 +52,7 @@ type Document struct {
 	NotInEffect []effect.Finding        `json:"not_in_effect"`
 
 	WaitsForBoot []firstboot.Item `json:"waits_for_boot,omitempty"`
+	HandOvers    []HandOverView   `json:"hand_overs,omitempty"`
 }
 
 // A Remaining is a by-product, like a package's dependency, that golem no longer needs but keeps because others use it.
@@ -141,7 +142,7 @@ func (p *Plan) Outline() Document {
 		Updates: len(p.Updates), Due: []string{}, Recovers: p.Recovers, Busy: p.Busy, Pending: p.Pending.JSON(),
 		LeftOut: p.excludedByUser(), Unplanned: p.Unplanned, LostRuns: p.Lost, Needs: p.leafNeeds(), Data: p.Data, Reboot: p.Reboot, Units: unitsJSON(p.Effects(), p.actionCounts()), Summary: p.Summary(), Unknown: []string{}, ByProducts: []string{},
 		Remains: []Remaining{}, Reboots: p.Reboots, Paused: p.Paused, Upgrade: p.Upgrade, Warnings: p.Warnings, Backups: p.listBackups(),
-		NotInEffect: append([]effect.Finding{}, p.NotInEffect...), Checkpoints: p.Checkpoints, WaitsForBoot: p.WaitsForBoot,
+		NotInEffect: append([]effect.Finding{}, p.NotInEffect...), Checkpoints: p.Checkpoints, WaitsForBoot: p.WaitsForBoot, HandOvers: p.HandOvers,
 	}
 	d.Triggered, d.Checks = p.dueJSON()
 	if p.Back != 0 {

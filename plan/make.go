@@ -15,6 +15,7 @@ import (
 	"golem/plan/firstboot"
 	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/data/history"
+	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/due"
 	"golem/reconcilers/system/facts"
@@ -40,6 +41,10 @@ type Input struct {
 	Back      *Back           // the target of a rollback; nil for any other run
 	// Ignored has patterns of ignore_checks besides those of Scroll. An undo keeps to those of the revision that it undoes.
 	Ignored []string
+	// List has the host's scrolls, or is nil. Snapshot must then be a result of AfterHandOvers.
+	List *scrolls.List
+	// FollowsPlans is true if earlier scrolls of the run have changes that they have not made yet.
+	FollowsPlans bool
 }
 
 // Back is the target of a rollback.
@@ -106,7 +111,7 @@ func Make(in Input) (*Plan, error) {
 		return nil, err
 	}
 	head := Head{Name: in.Lineage, Host: in.Host, Busy: in.Snapshot.Busy, Pending: pending, Unknown: in.Snapshot.Unknown, Lost: in.Snapshot.Lost}
-	if last := in.Snapshot.Lineages[in.Lineage]; last != nil && in.Back == nil && !inSameDir(in.Source, last.Source) {
+	if last := in.Snapshot.Lineages[in.Lineage]; last != nil && in.Back == nil && !in.Scroll.IsLeaving() && !inSameDir(in.Source, last.Source) {
 		head.Source, head.LastSource = in.Source, last.Source
 	}
 	head.Data, head.Reboot = dataViews(in.Scroll), facts.WantsReboot(in.World.Host)
@@ -118,8 +123,11 @@ func Make(in Input) (*Plan, error) {
 	pl := &planner{
 		Input: in, plan: &Plan{Head: head, secrets: secrets, policies: in.Scroll.Policies, completeLeaves: map[string]bool{}, hasBreaks: in.Snapshot.HasBreaks},
 		applied: make(map[scrolls.Key]*state.Applied, len(in.Snapshot.Applied)), leafIndex: map[string]int{},
-		allGlyphs: in.Scroll.Glyphs(), firstRemovedPosition: math.MaxInt,
+		firstRemovedPosition: math.MaxInt,
 	}
+	pl.loadList()
+	pl.Scroll = pl.withoutJointEdits()
+	pl.allGlyphs = pl.Scroll.Glyphs()
 	if err := pl.loadSnapshot(); err != nil {
 		return nil, err
 	}
@@ -131,10 +139,10 @@ func Make(in Input) (*Plan, error) {
 	for _, phase := range [][]func(){
 		{pl.rejectContradictedScrolls},
 		{pl.loadOrder, pl.listLeaves, pl.listShares, pl.selectGlyphs, pl.findEditedGlyphs, pl.locateResources, pl.rejectReplacingExcluded, pl.rejectReplacingShared},
-		{pl.groupByResource, pl.findPreexistingShared, pl.listTriggers, pl.holdTriggers, pl.listChecks, pl.loadPending, pl.listUnproven, pl.addOverdueTriggers, pl.planAllTurns},
+		{pl.groupByResource, pl.findPreexistingShared, pl.listTriggers, pl.listOthersTriggers, pl.holdTriggers, pl.listChecks, pl.loadPending, pl.addOverdueTriggers, pl.planAllTurns},
 		{pl.assembleLeaves, pl.planCleanup, pl.scheduleLateTriggers, pl.markRerunCommands, pl.forecastOmittedTriggers},
 		{pl.markPossibleRuns, pl.markDeferred, pl.rejectForbiddenRestarts, pl.addDependentUnits, pl.correctStopReasons, pl.warnOfBrokenUndos, pl.scheduleChecks, pl.listStillPending, pl.listWaiting, pl.markAdoptions, pl.checkProtection},
-		{pl.listCheckpoints, pl.warnOfQueuedActions},
+		{pl.refuseUnsureRemovals, pl.listCheckpoints, pl.warnOfQueuedActions},
 	} {
 		for _, step := range phase {
 			step()
@@ -146,6 +154,7 @@ func Make(in Input) (*Plan, error) {
 	if err := errors.Join(pl.refuseHarms(), pl.forecastEffects()); err != nil {
 		return nil, err
 	}
+	pl.findAwaitedCorrections()
 	pl.listJournalUpdates()
 	pl.copyUpgradeDetails()
 	pl.plan.Notes = in.World.Notes
@@ -324,8 +333,9 @@ func (pl *planner) selectGlyphs() {
 		if lineage, taken := others[g.Key]; taken {
 			pl.addDiagnostic(g, scrolls.Problem{
 				Summary: "Key belongs to another scroll",
-				Detail: string(g.Key) + ` is managed by the scroll "` + lineage + "\". Scrolls can share only " + phrases.AndList(kindsThatScrollsShare) + ". " +
-					"Remove it there first, or leave it out here.",
+				Detail: string(g.Key) + ` is managed by the scroll "` + lineage + "\". Scrolls can share only " + phrases.AndList(scrolls.KindsThatScrollsShare) + ". " +
+					"Remove it there first, or leave it out here. If that scroll only has a new name: " +
+					host.CommandText([]string{"golem", "state", "rename", lineage, pl.Lineage}),
 			}, nil)
 		}
 	}

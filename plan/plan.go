@@ -58,6 +58,8 @@ type Head struct {
 	DataUndo string `json:"DataUndo,omitempty"`
 	// NotInEffect lists the changed files that no service will load, or that the program they configure ignores.
 	NotInEffect []effect.Finding `json:"NotInEffect,omitempty"`
+	// HandOvers lists the keys that come from other scrolls of the host, or go to them.
+	HandOvers []HandOverView `json:"HandOvers,omitempty"`
 }
 
 // A Plan lists the changes that a run will make, leaf by leaf, in execution order.
@@ -81,6 +83,10 @@ type Plan struct {
 	Triggers []Trigger
 	// LeftDue lists the triggers and checks still pending from earlier runs, with their current leaf names.
 	LeftDue []state.Due
+	// TakenOver has the journal's rows for those among them that other scrolls have left.
+	TakenOver []state.Due
+	// NewHandOvers has the hand-overs between all scrolls of the host that the run must journal first.
+	NewHandOvers []state.HandOver
 	// Unproven has the changes of earlier runs that have set off those triggers, oldest first. StepsSinceUnproven has their
 	// steps, and those that may rest on them.
 	Unproven           []*Unproven
@@ -103,6 +109,10 @@ type Plan struct {
 	hasBreaks        bool
 	postponed        []due.ID               // see planner.postponeLeftTriggers
 	unprovenCauses   map[due.ID][]due.Cause // by trigger
+
+	others           []*standing       // the other scrolls of the host's list
+	pendingFrom      map[due.ID]string // the other scroll that has left a trigger pending
+	awaitsCorrection map[string]bool   // by leaf
 
 	// The next three fields describe the state after the run, across all lineages.
 	neededPaths    []string // the paths and other resources (as port.ResourceName) that glyphs need, sorted
@@ -285,7 +295,7 @@ func (p *Plan) Terse() *Plan {
 // Empty reports whether the run has no steps, cleanup, recovery, triggers or checks. It may still have Updates.
 func (p *Plan) Empty() bool {
 	acts := func(t *port.Turn) bool { return t.Step != nil || t.Postpone }
-	changesRecords := p.changesHolders || len(p.NewSources) > 0
+	changesRecords := p.changesHolders || len(p.NewSources)+len(p.HandOvers) > 0
 	hasSteps := changesRecords || p.restoresData() || slices.ContainsFunc(p.Leaves, func(l *Leaf) bool { return slices.ContainsFunc(l.Turns, acts) })
 	// Merely dropping a by-product from the journal can wait for a run that has other work.
 	hasCleanup := slices.ContainsFunc(p.Wave, func(t *port.Turn) bool { return t.Acts || !t.ByProduct() })

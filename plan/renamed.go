@@ -29,17 +29,26 @@ func followRenames(s *scrolls.Scroll, lineage string, snap *state.Snapshot) *scr
 
 // withMoves returns a copy of s in which each glyph for which formerKey returns a key has that key as MovedFrom.
 func withMoves(s *scrolls.Scroll, formerKey func(*scrolls.Glyph) scrolls.Key) *scrolls.Scroll {
+	return withGlyphs(s, func(g *scrolls.Glyph) *scrolls.Glyph {
+		key := formerKey(g)
+		if key == "" {
+			return g
+		}
+		moved := *g
+		moved.MovedFrom, moved.FormerKeys = key, nil
+		return &moved
+	})
+}
+
+// withGlyphs returns a copy of s in which replace has given each glyph.
+func withGlyphs(s *scrolls.Scroll, replace func(*scrolls.Glyph) *scrolls.Glyph) *scrolls.Scroll {
 	renamed := *s
 	renamed.Leaves = slices.Clone(s.Leaves)
 	for i, leaf := range s.Leaves {
 		own := *leaf
 		own.Glyphs, renamed.Leaves[i] = slices.Clone(leaf.Glyphs), &own
 		for j, g := range leaf.Glyphs {
-			if key := formerKey(g); key != "" {
-				moved := *g
-				moved.MovedFrom, moved.FormerKeys = key, nil
-				own.Glyphs[j] = &moved
-			}
+			own.Glyphs[j] = replace(g)
 		}
 	}
 	return &renamed

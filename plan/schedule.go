@@ -12,6 +12,8 @@ import (
 // This file fills Plan.Due. It plays the run through with the same queue that the run uses.
 
 func (pl *planner) openQueue() {
+	pl.shareQueue()
+	pl.listUnproven()
 	pl.postponeLeftTriggers()
 	pl.queue = pl.plan.NewQueue()
 	pl.World.Due = pl.queue
@@ -101,7 +103,7 @@ func (pl *planner) scheduleTriggers(fire []Trigger, late bool) {
 		for _, follower := range pl.plan.Followers(t) {
 			pl.queue.Request(follower.dueID(), due.Cause{Key: string(t.Glyph.Key)})
 		}
-		d := Due{Trigger: t, Late: late}
+		d := Due{Trigger: t, Late: late, whyPending: pl.plan.pendingReason(t.dueID())}
 		if !pl.foretell(&d, t) {
 			return
 		}

@@ -13,10 +13,7 @@ import (
 )
 
 // Several scrolls on a host may declare one key (ADR 0134). The plan treats the other scrolls' declarations like those
-// of leaves that the run excludes: they are part of the merged glyph (shared.go), and never change.
-
-// kindsThatScrollsShare lists the kinds whose keys several scrolls may declare.
-var kindsThatScrollsShare = []string{"apt", "dnf", "service", "file", "directory", "dataset"}
+// of leaves that the run excludes: they are part of the merged glyph (shared.go). Only an outdated one changes.
 
 // viewSharedKeys lists each key that this scroll shares, or is about to share, only once in the snapshot: as an applied
 // glyph of this scroll. If the scroll newly declares the key, that glyph has only foreign shares.
@@ -37,12 +34,19 @@ func (pl *planner) viewSharedKeys() {
 		case a.Lineage == pl.Lineage:
 		case isListed[a.Key]:
 			continue
-		case isDeclared[a.Key] && slices.Contains(kindsThatScrollsShare, a.Glyph.Kind):
+		case isDeclared[a.Key] && slices.Contains(scrolls.KindsThatScrollsShare, a.Glyph.Kind):
 			a = pl.snap.SeenBy(a, pl.Lineage)
 		}
 		all, isListed[a.Key] = append(all, a), true
 	}
 	pl.snap.Applied = all
+}
+
+// isOutdatedShare reports whether another scroll of the run has edited or dropped its declaration of a shared key.
+func (pl *planner) isOutdatedShare(share scrolls.Share) bool {
+	s := pl.plan.other(pl.snap.LineageOf(share))
+	return s != nil && s.IsInRun && !s.IsUnread &&
+		!slices.ContainsFunc(s.declared[share.Glyph.Key], func(g *scrolls.OutlinedGlyph) bool { return g.CID == port.CID(share.Glyph) })
 }
 
 // rejectContradictedScrolls rejects the selected declarations that contradict those of another scroll.
@@ -58,7 +62,7 @@ func (pl *planner) rejectContradictedScrolls() {
 func (pl *planner) rejectContradiction(k *sharedKey) {
 	for _, g := range pl.selection.Of(k.Declared) {
 		for _, other := range k.Was.Shares {
-			if !other.IsForeign() {
+			if !other.IsForeign() || k.IsOutdated(other) {
 				continue
 			}
 			if attr, found := k.Contradiction(g, other.Glyph); found {
@@ -76,7 +80,7 @@ func contradictionProblem(k *sharedKey, lineage, leaf, attr string) scrolls.Prob
 	}
 	advice := "Write the same in both, or leave it out here."
 	if k.Was.HasOwnShare() {
-		advice = "To change it in both, first release it there, which leaves the host as it is: " +
+		advice = "To change it in both, apply both in one run from an inventory's scrolls. Or first release it there, which leaves the host as it is: " +
 			host.CommandText([]string{"golem", "state", "forget", "--name", lineage, string(k.key)})
 	}
 	return scrolls.Problem{Attr: attr, Summary: "Key belongs to another scroll", Detail: detail + ". " + advice}

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -27,6 +28,8 @@ type Trigger struct {
 	Removed bool
 	// IsInferred is true if the scroll does not have the trigger; see infer.go.
 	IsInferred bool
+	// Scroll names the other scroll of the host that declares the trigger, or is ""; see list_triggers.go.
+	Scroll string
 
 	// checkingLeaves is used if several leaves declare the same recursive directory. It lists the selected leaves that
 	// have their own "check" trigger for the directory. A change in such a leaf sets off only that leaf's trigger.
@@ -73,6 +76,7 @@ type Due struct {
 	SharedBy []string
 
 	firstCause string               // the description of the command Because[0], or ""
+	whyPending string               // set if another scroll has left the trigger pending
 	isCause    map[scrolls.Key]bool // the keys in Because
 }
 
@@ -233,7 +237,7 @@ func (p *Plan) Trigger(id string) *Trigger {
 func (p *Plan) resolvePendingTrigger(d state.Due) (match *Trigger) {
 	for i, t := range p.Triggers {
 		hasName := t.Name() == d.Name || string(t.Glyph.MovedFrom)+" "+t.Action == d.Name
-		if hasName && (match == nil || t.Leaf == d.Leaf) {
+		if isBetter := match == nil || (t.Leaf == d.Leaf && t.Scroll == ""); hasName && isBetter {
 			match = &p.Triggers[i]
 		}
 	}
@@ -250,7 +254,7 @@ func (t Trigger) startsProgram() bool { return t.Action != "check" }
 func (d *Due) reason() string {
 	switch n := len(d.Because); n {
 	case 0:
-		return "pending since an earlier run"
+		return cmp.Or(d.whyPending, "pending since an earlier run")
 	case 1:
 		if d.firstCause != "" {
 			return `after "` + d.firstCause + `"`

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/due"
@@ -14,6 +15,7 @@ import (
 // fails, the run undoes the change.
 type Unproven struct {
 	Leaf     string        // the leaf that has the change's glyphs now
+	Scroll   string        // the other scroll of the host that has made the change, or ""
 	Revision int           // 0 if the run awaits its recovery
 	Steps    []*state.Step // all of the leaf's steps in that run, oldest first
 }
@@ -47,12 +49,13 @@ func (pl *planner) listUnproven() {
 		at := leafOfRun{s.Run, s.Leaf}
 		for _, d := range p.LeftDue {
 			t := p.resolvePendingTrigger(d)
-			isSince := d.Step > 0 && s.ID >= d.Step && s.Lineage == pl.Lineage && s.Leaf != WaveLeaf
+			isSince := d.Step > 0 && s.ID >= d.Step && s.Leaf != WaveLeaf
+			isSince = isSince && (s.Lineage == pl.Lineage || p.other(s.Lineage) != nil)
 			if t == nil || !isSince || !pl.setsOff(s, *t) || (!WasLive(d) && slices.ContainsFunc(byLeaf[at], ChangesMoreThanPaths)) {
 				continue
 			}
 			if isListed[at] == nil {
-				isListed[at] = &Unproven{pl.presentLeafOf(s), pl.snap.RevisionOfRun[s.Run], byLeaf[at]}
+				isListed[at] = pl.newUnproven(s, byLeaf[at])
 				p.Unproven = append(p.Unproven, isListed[at])
 			}
 			putLazy(&p.unprovenCauses, t.dueID(), append(p.unprovenCauses[t.dueID()], due.Cause{Step: s.ID}))
@@ -64,6 +67,15 @@ func (pl *planner) listUnproven() {
 		}
 	}
 	LearnSecrets(p.secrets, nil, nil, p.StepsSinceUnproven)
+}
+
+// newUnproven returns the change that a step belongs to. The leaf of another scroll gets that scroll's name ahead of its path.
+func (pl *planner) newUnproven(s *state.Step, steps []*state.Step) *Unproven {
+	change := &Unproven{Leaf: pl.presentLeafOf(s), Revision: pl.snap.RevisionOfRun[s.Run], Steps: steps}
+	if s.Lineage != pl.Lineage {
+		change.Scroll, change.Leaf = s.Lineage, s.Lineage+strings.TrimSuffix("/"+s.Leaf, "/"+s.Lineage)
+	}
+	return change
 }
 
 func (pl *planner) recoveryUndoes(s *state.Step) bool {
@@ -109,6 +121,8 @@ func (pl *planner) noteUnproven() {
 	for _, change := range p.Unproven {
 		switch {
 		case p.PolicyAt(change.Leaf).OnExhaust == "keep":
+		case change.Scroll != "":
+			names = append(names, change.Leaf)
 		case change.Revision == 0:
 			names = append(names, change.Leaf+" in the interrupted run")
 		default:

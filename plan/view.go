@@ -121,6 +121,7 @@ func (v *View) writeBody(out *Printer, p *layout.TextBuffer) {
 			}
 		}
 	}
+	out.writeHandOvers(b, v.Name, v.HandOvers)
 	out.writeCheckpoints(b, v.Checkpoints, v.DataUndo)
 	out.writeByProducts(b, v.ByProducts)
 	out.writeKeptBack(b, v.Upgrade)

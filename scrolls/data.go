@@ -88,11 +88,11 @@ func (r *dataReader) dataBlocks(body *hclsyntax.Body) map[string]*hclsyntax.Bloc
 		if block.Type != "data" {
 			continue
 		}
-		known := slices.Sorted(maps.Keys(r.dataKinds))
+		known := slices.Sorted(slices.Values(append(slices.Collect(maps.Keys(r.dataKinds)), scrollData)))
 		switch {
 		case len(block.Labels) != 2:
 			r.log.fail("Label is missing", `A data block has two labels: data "command" "NAME" { }.`, block.DefRange())
-		case r.dataKinds[block.Labels[0]] == nil:
+		case !slices.Contains(known, block.Labels[0]):
 			r.log.fail("Unknown kind of data block", fmt.Sprintf("There is no data %q; there are %s.%s", block.Labels[0], strings.Join(known, ", "), didYouMean(block.Labels[0], known)), block.LabelRanges[0])
 		case !hclsyntax.ValidIdentifier(block.Labels[1]):
 			r.log.fail("Name is not valid", fmt.Sprintf("The name of a data block is an identifier; %q is not.", block.Labels[1]), block.LabelRanges[1])
@@ -108,6 +108,9 @@ func (r *dataReader) dataBlocks(body *hclsyntax.Body) map[string]*hclsyntax.Bloc
 // readDataBlock evaluates a data block and reads its values from the host. The result is unknown if they cannot be read
 // and there is no default.
 func (r *dataReader) readDataBlock(block *hclsyntax.Block) cty.Value {
+	if block.Labels[0] == scrollData {
+		return r.readScrollBlock(block)
+	}
 	kind := r.dataKinds[block.Labels[0]]
 	unknown := cty.UnknownVal(cty.Map(cty.String))
 	glyphs, ok := r.glyphs.evalGlyphs(block, kind.kindInfo, block.Labels[1], r.exprs.ctx)

@@ -54,7 +54,9 @@ type Member struct {
 	Scrolls []string
 	// ListedScrolls has the paths in the "scrolls" of the group all, the host's groups and the host, each once.
 	ListedScrolls []string
-	Rollout       Rollout
+	// BareGroups has those of Groups that have no block.
+	BareGroups []string
+	Rollout    Rollout
 	// Unsupported is the reason why golem cannot connect as an Ansible inventory specifies, or "". IsLocal is set if
 	// that reason is a local connection. HasBecomePassword is set if the inventory has a sudo password, which golem
 	// does not use.
@@ -87,7 +89,7 @@ func (inv *Inventory) Member(name string) *Member {
 
 // isFile reports whether a path names the inventory's own file.
 func (inv *Inventory) isFile(path string) bool {
-	return filepath.Base(path) == filepath.Base(inv.Path) && isSameFile(path, inv.Path)
+	return filepath.Base(path) == filepath.Base(inv.Path) && IsSameFile(path, inv.Path)
 }
 
 func (m *Member) values() map[string]cty.Value {
@@ -236,6 +238,8 @@ func newMember(name string, own *inventoryBlock, groups map[string]*inventoryBlo
 	for _, group := range append([]string{"all"}, own.groups...) {
 		if groups[group] != nil {
 			all = append(all, groups[group])
+		} else if group != "all" {
+			m.BareGroups = append(m.BareGroups, group)
 		}
 	}
 	for i, b := range append(all, own) {

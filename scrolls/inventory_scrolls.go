@@ -31,7 +31,7 @@ func addScrolls(list, paths []string) []string {
 }
 
 func hasScroll(list []string, path string) bool {
-	return slices.ContainsFunc(list, func(other string) bool { return other == path || isSameFile(other, path) })
+	return slices.ContainsFunc(list, func(other string) bool { return other == path || IsSameFile(other, path) })
 }
 
 // Notes describes the settings of a host that replace another group's without the user's say. Each note continues a

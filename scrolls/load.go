@@ -11,6 +11,9 @@ import (
 // Load reads a scroll from a .hcl file, or from all .hcl files of a directory in name order. Errors in the source are
 // returned together as *Diagnostics. An unreadable scroll is an error, never an empty scroll.
 func Load(path string, o Options) (*Scroll, error) {
+	if o.earlier == nil {
+		o.earlier = earlierScrolls{}
+	}
 	return loadWithDeclaredFacts(o, func(o Options) (*Scroll, error) {
 		return loadWithUndecided(o, func(o Options) (*Scroll, error) {
 			l := newLoader(o)
@@ -116,6 +119,9 @@ func (l *loader) buildScroll() *Scroll {
 		BlankFiles: l.variables.blankFiles, Data: l.data.all, Policies: l.policies.byPath, Skipped: l.glyphs.skipped,
 		Disabled: l.glyphs.disabled, DisabledInModules: l.glyphs.disabledInModules,
 		Written: l.isWritten, Warnings: l.log.sortedWarnings(), Mistakes: l.log.tracedMistakes(l.exprs.module), parsed: l.opts.Parsed,
+	}
+	if l.exprs.module != nil {
+		s.outputs = l.exprs.module.outputs
 	}
 	if l.opts.Member != nil {
 		s.Entry, s.HasSiblings = l.opts.Member.Name, len(l.opts.Member.AllScrolls()) > 1

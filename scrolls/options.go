@@ -65,5 +65,7 @@ type Options struct {
 	Interrupt <-chan struct{}
 
 	limits          loadLimits // zero means defaultLimits
-	ignoresDefaults bool       // data that cannot be read is unknown, even with a default
+	earlier         earlierScrolls
+	isForName       bool // the load only serves to tell the scroll's name
+	ignoresDefaults bool // data that cannot be read is unknown, even with a default
 }

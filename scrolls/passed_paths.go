@@ -131,7 +131,7 @@ func (e *evaluator) recordPassedPaths(expr hclsyntax.Expression, each cty.Value,
 
 func (s *scope) namesSameFile(other *scope, name string) bool {
 	a, b := filepath.Join(s.dir, name), filepath.Join(other.dir, name)
-	return a == b || isSameFile(a, b)
+	return a == b || IsSameFile(a, b)
 }
 
 // recordRead updates the paths that the module or its callers received, when the module reads the file name.

@@ -25,7 +25,10 @@
 // inventories (inventory.go, ansible.go). The scripts language_* and bad_* in golem/e2e test its error messages.
 package scrolls
 
-import "github.com/hashicorp/hcl/v2"
+import (
+	"github.com/hashicorp/hcl/v2"
+	"github.com/zclconf/go-cty/cty"
+)
 
 // A Key identifies the resource that a glyph manages. It has the form kind:identity, percent-encoded so that different
 // resources have different keys.
@@ -170,6 +173,8 @@ type Scroll struct {
 	Warnings []PlacedProblem `json:"Warnings,omitempty"`
 	// Mistakes are the warnings that are certain.
 	Mistakes []Mistake `json:"Mistakes,omitempty"`
+	// List is nil unless an inventory gives the scroll's host a list of scrolls. The caller of Load sets it.
+	List *List `json:"List,omitempty"`
 	// HasSiblings is set if the inventory gives the host further scrolls.
 	HasSiblings bool `json:"HasSiblings,omitempty"`
 	// Written is set if the source has a glyph block or a module, even if for_each and when leave no glyphs. It
@@ -181,6 +186,7 @@ type Scroll struct {
 	// Files are the sources, by name, for the snippets of later diagnostics.
 	Files map[string]*hcl.File `json:"Files"`
 
+	outputs    cty.Value       // see outputsForOthers
 	blockTypes map[string]bool // see BlockTypes
 	inputs     []input         // see InputsAmong
 	parsed     *ParseCache     // Options.Parsed

@@ -8,6 +8,9 @@ import (
 // Several scrolls on a host may declare the same key (ADR 0134). A merged glyph is always written from the view of one
 // scroll: its shares have no Scroll, and those of the other scrolls have one.
 
+// KindsThatScrollsShare lists the kinds whose keys several scrolls may declare.
+var KindsThatScrollsShare = []string{"apt", "dnf", "service", "file", "directory", "dataset", "line", "entry", "region"}
+
 // IsOwn reports whether a leaf of the glyph's own scroll still declares the share.
 func (share Share) IsOwn() bool { return !share.Gone && share.Scroll == 0 }
 

@@ -55,6 +55,6 @@ func (r *variableReader) warnIfUnused(name string, vars hcl.Expression, at hcl.R
 // othersMayRead reports whether an attribute of an inventory's variable may have a reader other than v.
 func (r *variableReader) othersMayRead(v *variable, attribute string) bool {
 	uses := r.inventoryUsage()
-	isOther := func(path string) bool { return !isSameFile(path, v.block.DefRange().Filename) }
+	isOther := func(path string) bool { return !IsSameFile(path, v.block.DefRange().Filename) }
 	return uses == nil || uses.MayRead(v.name) || slices.ContainsFunc(uses.FilesWithAttribute(v.name, attribute), isOther)
 }

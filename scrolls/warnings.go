@@ -106,10 +106,11 @@ func (s *sourceFiles) isLoaded(path string) bool {
 		}
 	}
 	slices.Sort(names)
-	return slices.ContainsFunc(slices.Compact(names), func(name string) bool { return isSameFile(name, path) })
+	return slices.ContainsFunc(slices.Compact(names), func(name string) bool { return IsSameFile(name, path) })
 }
 
-func isSameFile(a, b string) bool {
+// IsSameFile reports whether two paths lead to one existing file.
+func IsSameFile(a, b string) bool {
 	first, err1 := os.Stat(a)
 	second, err2 := os.Stat(b)
 	return err1 == nil && err2 == nil && os.SameFile(first, second)

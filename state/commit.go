@@ -43,6 +43,9 @@ func (tx *Tx) Commit(rev *Revision) error {
 			return err
 		}
 	}
+	if err := tx.recordHandOvers(lineage, rev); err != nil {
+		return err
+	}
 	if err := tx.writeRevision(lineage, rev); err != nil {
 		return fmt.Errorf("commit %s@%d: %w", rev.Lineage, rev.Number, err)
 	}

@@ -31,6 +31,9 @@ var (
 	UnitsRanRow     = Row{"units_ran"}     // the units that ran before an action, and have not stayed up since
 )
 
+// These rows have the hand-overs between scrolls: those that a revision has recorded, and the others.
+var handOversRow, openHandOversRow = Row{"hand_overs"}, Row{"open_hand_overs"}
+
 // AliasRow holds the inventory's name for the host with the given hostname.
 func AliasRow(hostname string) Row { return Row{"alias:" + hostname} }
 
@@ -43,6 +46,7 @@ const (
 	FailuresRow                   // the failed attempts that unattended runs must not repeat
 	claimsRow                     // the Claims of the applied leaves
 	BreaksRow                     // the checks that its runs have broken; empty for none
+	ListingRow                    // the scrolls.Listing of the last apply
 )
 
 // ChecksMeta and EntryMeta are the name prefixes of ChecksRow and EntryRow.
@@ -51,7 +55,7 @@ const (
 	EntryMeta  = "entry:"
 )
 
-var lineageRowPrefixes = [...]string{ChecksRow: ChecksMeta, EntryRow: EntryMeta, FailuresRow: "bars:", claimsRow: "claims:", BreaksRow: "breaks:"}
+var lineageRowPrefixes = [...]string{ChecksRow: ChecksMeta, EntryRow: EntryMeta, FailuresRow: "bars:", claimsRow: "claims:", BreaksRow: "breaks:", ListingRow: "listing:"}
 
 // Of returns the row of one lineage.
 func (r LineageRow) Of(lineage string) Row { return Row{lineageRowPrefixes[r] + lineage} }

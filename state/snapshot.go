@@ -13,7 +13,7 @@ import (
 // Snapshot reads a consistent view of everything that a plan needs.
 func (s *store) Snapshot() (*Snapshot, error) { return s.snapshot(true) }
 
-// Outline is a cheaper Snapshot that omits Applied, Unknown, Order, Records, Ledger, MovedDirs, NotInEffect, Claims and SincePending.
+// Outline is a cheaper Snapshot that omits Applied, Unknown, Order, Records, Ledger, MovedDirs, NotInEffect, Claims, SincePending and HandOvers.
 func (s *store) Outline() (*Snapshot, error) { return s.snapshot(false) }
 
 func (s *store) snapshot(whole bool) (snap *Snapshot, err error) {
@@ -30,7 +30,7 @@ func (s *store) snapshot(whole bool) (snap *Snapshot, err error) {
 		}
 		parts := []func(*Snapshot) error{d.readLineages}
 		if whole {
-			parts = append(parts, s.readApplied(d), d.readOrders, d.readRecords, d.readLedger, d.readMovedDirs, d.readNotInEffect, d.readClaims, d.readSincePending)
+			parts = append(parts, s.readApplied(d), d.readOrders, d.readRecords, d.readLedger, d.readMovedDirs, d.readNotInEffect, d.readClaims, d.readSincePending, d.readOpenHandOvers)
 		}
 		for _, read := range append(parts, d.readStuck, d.readBreaks, d.readDue, d.readUnitsRan, d.readPending, d.readPendingUndos, d.readInterruptedRun) {
 			if err == nil {

@@ -301,6 +301,10 @@ type Snapshot struct {
 	Claims      map[string]Claims // by lineage
 	HasBreaks   bool              // a lineage has a BreaksRow
 
+	// HandOvers has the hand-overs that each lineage's next revision has to record. NewHandOvers has those that After has added.
+	HandOvers    map[string][]HandOver
+	NewHandOvers []HandOver
+
 	lineageIDs map[string]int64
 }
 

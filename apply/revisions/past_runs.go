@@ -58,6 +58,7 @@ type PastRun struct {
 	IsRollback    bool   `json:"IsRollback"`    // somebody ran golem rollback
 	IsFirst       bool   `json:"IsFirst"`       // no earlier run has changed the scroll
 	IsInterrupted bool   `json:"IsInterrupted"` // the run awaits recovery
+	HasLeft       bool   `json:"HasLeft"`       // the scroll was undone, because it left its host's list
 	HasWrongClock bool   `json:"HasWrongClock"` // set by the caller if Started cannot be compared with other hosts' times
 }
 
@@ -86,8 +87,12 @@ func (s Selection) ReadPastRuns(journal *state.Reader, name string) (*PastRuns, 
 		if lineage == port.UpgradeLineage || (name != "" && lineage != name) {
 			continue
 		}
-		if err := past.addScroll(journal, lineage, snap.Dead, s); err != nil {
+		var listing scrolls.Listing
+		if err := cmp.Or(past.addScroll(journal, lineage, snap.Dead, s), state.ListingRow.Of(lineage).Load(journal, &listing)); err != nil {
 			return nil, err
+		}
+		if at := slices.IndexFunc(past.Newest, func(run PastRun) bool { return run.Lineage == lineage }); at >= 0 {
+			past.Newest[at].HasLeft = listing.HasLeft
 		}
 	}
 	return past, nil

@@ -9,6 +9,7 @@ import (
 
 	"golem/apply"
 	"golem/apply/revisions"
+	"golem/commands/fleet/hostlist"
 	"golem/commands/fleet/notes"
 	"golem/commands/fleet/rollout"
 	"golem/plan"
@@ -24,6 +25,9 @@ type Fleet struct {
 	Screen  Screen
 	// LoadScroll loads a host's scroll. If the CLI command needs no scroll, LoadScroll is nil or returns nil.
 	LoadScroll func(context.Context, *Host, RemoteSource) (*scrolls.Scroll, error)
+	// OpenList and FindLeavers are nil unless the command plans or applies the inventory's scrolls; see host_list.go.
+	OpenList    func(context.Context, *Host) *hostlist.List
+	FindLeavers func(context.Context, *Host, RemoteSource, []hostlist.Held) ([]string, error)
 
 	Inventory       *scrolls.Inventory // nil if there is none
 	Dir             string             // directory in which git compares commits: the inventory's, or "."
@@ -58,6 +62,8 @@ type Fleet struct {
 	migrations *fleetMigrations // set after the planning phase
 	newScrolls []string         // the same; see DrainRequest.NewScrolls
 	pins       commitPins
+
+	downloadDir string // set by preparePlanDownloads
 
 	mu         sync.Mutex     // guards sources
 	sources    scrolls.Scroll // holds only the Files of all hosts' scrolls, for source snippets in errors
@@ -181,6 +187,7 @@ type target struct {
 	isUndone     bool // --rollback-all has undone the changes, or the host undoes them itself
 	hasStarted   bool // a command that may change the host was sent
 	isUnaffected bool // the release that is rolled back did not change this scroll
+	isLeaving    bool // the scroll has left the host's list, so the run applies an empty one
 	isConfirmed  bool
 	isReplanned  bool // firstOutcome is from after the approval
 }

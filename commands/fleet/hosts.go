@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/commands/fleet/hostlist"
 	"golem/commands/fleet/rollout"
 	"golem/internal/lists"
 	"golem/internal/phrases"
@@ -21,6 +22,8 @@ type Host struct {
 	// Scrolls has the scrolls of this command, in the inventory's order. It is empty if the command line names the scroll, or
 	// if no "scrolls" of the inventory has a say.
 	Scrolls []Scroll
+	// List is nil unless the command plans or applies scrolls that the inventory gives the host.
+	List *hostlist.List
 	// SuggestedName is a "did you mean" suggestion for Name: a similar inventory host or @GROUP, or "".
 	SuggestedName string
 	// IsImplicitLocal is true if the host is an Ansible inventory's local machine, selected by a group or pattern.

@@ -298,6 +298,7 @@ func (j *Job) RecordReport(r *apply.Report, held bool) (err error) {
 	o.Scroll, o.Blocks, o.Retry, o.OnlyBlocked = r.Name, r.Blocks, r.Retry, r.IsOnlyBlocked()
 	if o.Ran {
 		o.OnlyWorse, o.Expected, o.Deletions = r.IsOnlyWorse(), r.ExpectedEffects(), r.Deletions
+		o.AwaitsCorrection = r.AwaitsCorrection()
 		j.recordMigrationResults(r)
 	}
 	if held {

@@ -22,6 +22,7 @@ import (
 // A RemoteSource gives the scroll loader access to a remote host's facts, files and data.
 type RemoteSource struct {
 	ScrollPath string // the one of Host.Scrolls to load, or ""
+	Leaver     string // the name of the scroll to undo in place of that, or ""
 	Facts      map[string]any
 	PolicyPath string // the path of the host's golem.hcl
 	Disk       func(scrolls.DiskQuery) (scrolls.DiskAnswer, error)
@@ -69,8 +70,12 @@ func (f *Fleet) withRemote(ctx context.Context, t *target, do func(RemoteSource)
 		}
 		return a, a.err()
 	}
+	leaver := ""
+	if t.isLeaving {
+		leaver = t.scrollName
+	}
 	err = do(RemoteSource{
-		ScrollPath: t.scrollPath, Facts: first.Facts, PolicyPath: string(first.Policy),
+		ScrollPath: t.scrollPath, Leaver: leaver, Facts: first.Facts, PolicyPath: string(first.Policy),
 		Disk: func(q scrolls.DiskQuery) (scrolls.DiskAnswer, error) {
 			if q.Op == scrolls.DiskPolicy {
 				return first.Disk, first.err()
@@ -151,7 +156,7 @@ func (f *Fleet) packScroll(ctx context.Context, t *target) error {
 		return err
 	}
 	t.clone, t.scrollName = t.clone.MarkDirty(ctx, scroll), scroll.Name
-	scroll.Source = machineName() + ":" + scroll.Source
+	scroll.Source = PlaceOf(scroll.Source)
 	scroll.Dir, t.command.Args = scroll.Source, []string{scroll.Source}
 	packed, files, err := scroll.Pack()
 	t.scroll = &packedScroll{data: packed, files: files}

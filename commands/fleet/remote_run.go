@@ -44,6 +44,7 @@ func (f *Fleet) runRemote(ctx context.Context, t *target, c Command, o JobOption
 	isSelected := t.hasListedScrolls() && c.Name != ""
 	o.Clone, o.IsScrollAssigned = t.clone, len(t.InventoryEntry.AllScrolls()) > 0 && !c.NamesScroll && !isSelected
 	o.Siblings, o.MayWait = t.siblings(), len(t.earlier) > 0 && t.saved == nil && o.OutcomeID == ""
+	o.FollowsPlans, o.UndoOrder = len(t.earlier) > 0 && o.OutcomeID == "", f.undoOrder(t)
 	o.HasLaterScroll, o.FollowsReboot = t.hasLaterScroll(), t.followsReboot()
 	o.GuardsLogin, o.FollowsSSHDChange = c.GuardsLogin && t.Exec == nil, t.followsSSHDChange()
 	o.CanAsk, o.IsAttended = isTerminal(f.Screen.Stdin), isTerminal(f.Screen.Stdin) || isTerminal(f.Screen.Out)

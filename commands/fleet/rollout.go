@@ -23,9 +23,12 @@ func (f *Fleet) Plan(ctx context.Context) (int, error) {
 		defer end()
 	}
 	f.forEachHost(ctx, f.hosts, nil, func(h *hostRun) {
+		f.openList(ctx, h)
+		f.addPlanDownloads(h)
 		h.sequence.Plan(ctx, true)
 		f.readDrainRecord(ctx, h)
 	})
+	f.listTargets()
 	f.pinCommits(ctx, func(t *target) { f.previewScroll(ctx, t) })
 	f.surveyGroups(ctx)
 	if err := f.finishFirstPhase(ctx); err != nil {
@@ -69,9 +72,11 @@ func (f *Fleet) Apply(ctx context.Context) (int, error) {
 	}
 	needsPlan := func(t *target) bool { return t.err == nil && !t.isUnaffected }
 	f.forEachHost(ctx, filter(f.hosts, func(h *hostRun) bool { return h.hasTarget(needsPlan) || h.hasHooks() }), nil, func(h *hostRun) {
+		f.openList(ctx, h)
 		h.sequence.Plan(ctx, false)
 		f.readDrainRecord(ctx, h)
 	})
+	f.listTargets()
 	f.pinCommits(ctx, func(t *target) { f.planAgain(ctx, t) })
 	f.shareBlocks(ctx)
 	f.surveyGroups(ctx)

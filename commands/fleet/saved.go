@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 
@@ -38,10 +37,19 @@ func (f *Fleet) preparePlanDownloads() (end func(), err error) {
 	if err != nil {
 		return nil, fmt.Errorf("save the plan to %s: %w", f.SaveTo, err)
 	}
-	for i, t := range f.targets {
-		t.planDownload = &planDownload{savedHost: savedHost{Name: t.Name}, path: filepath.Join(dir, strconv.Itoa(i)), sourceFiles: map[string]bool{}}
-	}
+	f.downloadDir = dir
 	return func() { os.RemoveAll(dir) }, nil
+}
+
+// addPlanDownloads gives each of a host's targets a file in the directory of preparePlanDownloads, if there is one.
+func (f *Fleet) addPlanDownloads(h *hostRun) {
+	if f.downloadDir == "" {
+		return
+	}
+	for i, t := range h.targets() {
+		path := filepath.Join(f.downloadDir, fmt.Sprint(slices.Index(f.hosts, h), "-", i))
+		t.planDownload = &planDownload{savedHost: savedHost{Name: t.Name}, path: path, sourceFiles: map[string]bool{}}
+	}
 }
 
 func (s *planDownload) addSourceFile(path string) {

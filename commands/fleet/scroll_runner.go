@@ -29,10 +29,18 @@ func (r scrollRunner) State(t *target) rollout.ScrollState {
 		return rollout.Refused
 	case r.fleet.isOnlyWorseUndo(t): // the undo of the next scroll may mend the check
 		return rollout.Settled
+	case t.awaitsCorrection():
+		return rollout.Settled
 	case t.stopsRollout(), wasInterrupted:
 		return rollout.Stopped
 	}
 	return rollout.Settled
+}
+
+// awaitsCorrection reports whether the scroll has failed only on something that a later scroll of the run changes.
+func (t *target) awaitsCorrection() bool {
+	hasOtherError := t.err != nil || len(t.postRunErrors) > 0
+	return !hasOtherError && t.applyOutcome != nil && t.applyOutcome.AwaitsCorrection && len(t.applyOutcome.Faults) == 0
 }
 
 // showsChanges reports whether golem plan has found changes.
@@ -124,7 +132,7 @@ func (f *Fleet) planScroll(ctx context.Context, t *target, approved []byte) {
 // noteWaiting lets a scroll wait that loads without its host but not with it, as if a data block needs an earlier scroll's file.
 // It lists the migrations of each waiting scroll, since any of them may run.
 func (f *Fleet) noteWaiting(t *target) {
-	if len(t.earlier) > 0 && errors.As(t.err, new(*scrolls.Diagnostics)) {
+	if mayWait := len(t.earlier) > 0 && !t.isLeaving && !t.hasConflict(); mayWait && errors.As(t.err, new(*scrolls.Diagnostics)) {
 		scroll, err := f.LoadOffline(t.InventoryEntry, t.scrollPath)
 		if err != nil {
 			return // the scroll has a mistake, which t.err reports
@@ -155,6 +163,7 @@ func (r scrollRunner) Apply(ctx context.Context, t *target, mayDiffer bool) {
 	}
 	t.applyOutcome, t.err = f.runRemote(ctx, t, t.command, f.withSavedPlan(t, JobOptions{ApprovedPlan: t.firstOutcome.Shown, OutcomeID: newTicket()}), "applying")
 	t.scroll, t.firstOutcome.Shown = nil, nil
+	t.List.NoteChange()
 	f.pins.share(t.applyOutcome)
 	if t.err == nil && t.applyOutcome.AwaitsConfirmation {
 		f.confirmHost(ctx, t)

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golem/commands/fleet/hostlist"
 	"golem/commands/fleet/notes"
 	"golem/commands/status"
 	"golem/scrolls"
@@ -202,6 +203,11 @@ func handleQuery(here LocalHost, r request, a *response) (readErr, failed error)
 	case r.QueryClones:
 		readErr = here.Journal(func(journal *state.Reader) (err error) {
 			a.Clones, err = ReadAppliedClones(journal)
+			return err
+		})
+	case r.QueryHeld != nil:
+		readErr = here.Journal(func(journal *state.Reader) (err error) {
+			a.Held, err = hostlist.ReadHeld(journal, *r.QueryHeld)
 			return err
 		})
 	case r.QueryReboot:

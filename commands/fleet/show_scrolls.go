@@ -67,6 +67,7 @@ func (f *Fleet) scrollLabel() func(*target) string {
 func (f *Fleet) noteScrolls() {
 	if !f.Command.Quiet {
 		f.notes = append(f.notes, f.Notes...)
+		f.noteStrays()
 	}
 	for _, g := range groupBy(filter(f.targets, (*target).isWaiting), func(t *target) string {
 		if t.saved != nil {

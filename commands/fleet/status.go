@@ -109,12 +109,14 @@ func (f *Fleet) compareCommits(ctx context.Context, hosts []*status.Host, expect
 // the host lacks. It matches scrolls by path first, and then by name. Finding the name means loading the scroll, which
 // needs files and keys that may be unavailable.
 func (f *Fleet) markAssigned(ctx context.Context, h *status.Host, m *scrolls.Member, load OfflineLoader) {
+	knowsAll := len(m.AllScrolls()) > 0
 	for _, path := range m.AllScrolls() {
 		at := slices.IndexFunc(h.Scrolls, func(s status.Scroll) bool { return f.isAppliedFrom(ctx, s.Origin, path) })
 		if at < 0 && len(h.Scrolls) > 0 {
 			scroll, err := load(m, path)
 			if err != nil {
 				h.AddUnknownScroll(path)
+				knowsAll = false
 				continue
 			}
 			at = slices.IndexFunc(h.Scrolls, func(s status.Scroll) bool { return s.Name == scroll.Name })
@@ -124,6 +126,9 @@ func (f *Fleet) markAssigned(ctx context.Context, h *status.Host, m *scrolls.Mem
 		} else {
 			h.AddMissingScroll(path)
 		}
+	}
+	if knowsAll {
+		h.NameStrays(len(m.ListedScrolls) > 0)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"golem/apply"
 	"golem/apply/revisions"
+	"golem/commands/fleet/hostlist"
 	"golem/commands/fleet/notes"
 	"golem/commands/fleet/rollout"
 	"golem/commands/status"
@@ -105,6 +106,7 @@ type request struct {
 	QueryCommit       *string             `json:"QueryCommit,omitempty"`       // asks for the last applied commit of the named scroll
 	QueryCheckouts    bool                `json:"QueryCheckouts,omitempty"`    // asks for the checkouts of all scrolls
 	QueryClones       bool                `json:"QueryClones,omitempty"`       // asks for the AppliedClones
+	QueryHeld         *[]string           `json:"QueryHeld,omitempty"`         // asks for the host's scrolls, without these
 	QueryReboot       bool                `json:"QueryReboot,omitempty"`       // asks for the progress of the last reboot
 	QueryOutcome      string              `json:"QueryOutcome,omitempty"`      // asks for the outcome of an earlier job, by its OutcomeID
 	Order             *JobOptions         `json:"Order,omitempty"`
@@ -122,8 +124,9 @@ type dataQuery struct {
 
 // A response answers a request. Only the requested fields are set.
 type response struct {
-	Failed *Outcome `json:"Failed,omitempty"` // set if the request itself failed
-	Error  string   `json:"Error,omitempty"`  // why a file or data could not be read
+	Held   []hostlist.Held `json:"Held,omitempty"`
+	Failed *Outcome        `json:"Failed,omitempty"` // set if the request itself failed
+	Error  string          `json:"Error,omitempty"`  // why a file or data could not be read
 
 	Facts   map[string]any        `json:"Facts,omitempty"`
 	Policy  scrolls.ExactText     `json:"Policy,omitempty"` // the path of golem.hcl, whose content is in Disk
@@ -156,6 +159,9 @@ type JobOptions struct {
 	// announces a reboot.
 	HasLaterScroll bool `json:"HasLaterScroll,omitempty"`
 	FollowsReboot  bool `json:"FollowsReboot,omitempty"`
+	// FollowsPlans and UndoOrder are those of apply.Options.
+	FollowsPlans bool     `json:"FollowsPlans,omitempty"`
+	UndoOrder    []string `json:"UndoOrder,omitempty"`
 	// GuardsLogin asks the host to roll back a run that may cut the login off, unless a new login confirms it. FollowsSSHDChange
 	// is true if an earlier scroll is about to change sshd, so that the host cannot foresee sshd's settings.
 	GuardsLogin       bool `json:"GuardsLogin,omitempty"`
@@ -247,6 +253,8 @@ type Outcome struct {
 	Blocks      apply.Blocks `json:"Blocks,omitempty"`
 	Retry       *apply.Retry `json:"Retry,omitempty"`
 	OnlyBlocked bool         `json:"OnlyBlocked,omitempty"`
+	// AwaitsCorrection is apply.Report.AwaitsCorrection.
+	AwaitsCorrection bool `json:"AwaitsCorrection,omitempty"`
 	// OnlyWorse is true if the run made all its changes, and broke a check. Expected has the effects that its plan announced.
 	OnlyWorse bool            `json:"OnlyWorse,omitempty"`
 	Expected  checks.Expected `json:"Expected,omitzero"`

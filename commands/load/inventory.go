@@ -139,7 +139,7 @@ func (l *Loader) HostsForScroll(ctx context.Context, path string) ([]*scrolls.Me
 	if path == "" && l.isInScrollBelowInventory() {
 		path = "."
 	}
-	isNamed := func(scroll string) bool { return isSameFile(path, scroll) }
+	isNamed := func(scroll string) bool { return scrolls.IsSameFile(path, scroll) }
 	return slices.DeleteFunc(slices.Clone(inventory.Hosts), func(m *scrolls.Member) bool {
 		return path != "" && len(m.AllScrolls()) > 0 && !slices.ContainsFunc(m.AllScrolls(), isNamed)
 	}), nil
@@ -195,12 +195,6 @@ func (l *Loader) LocalScroll(ctx context.Context) (path string, o scrolls.Option
 	}
 	path, err = assignedScroll(o.Member)
 	return path, o, err
-}
-
-func isSameFile(a, b string) bool {
-	first, err1 := os.Stat(a)
-	second, err2 := os.Stat(b)
-	return err1 == nil && err2 == nil && os.SameFile(first, second)
 }
 
 // isInScrollBelowInventory reports whether the current directory is a scroll whose inventory is in a parent directory.

@@ -15,6 +15,7 @@ import (
 
 	"golem/commands/command"
 	"golem/commands/fleet"
+	"golem/commands/fleet/hostlist"
 	"golem/commands/secrets"
 	"golem/internal/phrases"
 	"golem/plan"
@@ -33,6 +34,9 @@ type Loader struct {
 	OnRead       func(path string)  // if set, is called for each file that a local load depends on
 	Inventory    *scrolls.Inventory // nil until one has been read
 
+	IsUnattended bool // nobody approves the plan
+
+	list          *hostlist.List // set by OpenList, if the inventory gives this host the command's scrolls
 	env           *command.Env
 	secretKey     secrets.Key
 	parsed        scrolls.ParseCache     // for the loads of other hosts; a local load frees its syntax trees

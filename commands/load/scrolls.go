@@ -152,12 +152,13 @@ func (l *Loader) LocalNotes() []string {
 	if m == nil {
 		return nil
 	}
-	return fleet.InventoryNotes(l.Inventory, []*fleet.Host{{Name: m.Name, InventoryEntry: m}}, l.isInventoryDir(cmp.Or(cmp.Or(l.Paths...), ".")))
+	notes := fleet.InventoryNotes(l.Inventory, []*fleet.Host{{Name: m.Name, InventoryEntry: m}}, l.isInventoryDir(cmp.Or(cmp.Or(l.Paths...), ".")))
+	return append(notes, l.strayNotes()...)
 }
 
 // isInventoryDir reports whether path is the inventory's directory, and holds no scroll.
 func (l *Loader) isInventoryDir(path string) bool {
-	return isSameFile(path, filepath.Dir(l.Inventory.Path)) && errors.Is(scrolls.CheckPath(path), scrolls.ErrNoScroll)
+	return scrolls.IsSameFile(path, filepath.Dir(l.Inventory.Path)) && errors.Is(scrolls.CheckPath(path), scrolls.ErrNoScroll)
 }
 
 // LocalScrolls returns this host's scrolls for the command, if it takes them from the inventory's "scrolls", and otherwise nil.
@@ -190,7 +191,14 @@ func (l *Loader) LocalScrolls(ctx context.Context) ([]fleet.Scroll, error) {
 // LocalScrollPaths is like LocalScroll, but accepts several scrolls.
 func (l *Loader) LocalScrollPaths(ctx context.Context) (paths []string, o scrolls.Options, err error) {
 	listed, err := l.LocalScrolls(ctx)
-	if err != nil || len(listed) == 0 {
+	if err != nil {
+		listed = nil // LocalScroll meets the same error
+	}
+	return l.localPaths(ctx, listed)
+}
+
+func (l *Loader) localPaths(ctx context.Context, listed []fleet.Scroll) (paths []string, o scrolls.Options, err error) {
+	if len(listed) == 0 {
 		path, o, err := l.LocalScroll(ctx)
 		return []string{path}, o, err
 	}
@@ -202,9 +210,9 @@ func (l *Loader) LocalScrollPaths(ctx context.Context) (paths []string, o scroll
 	return paths, o, err
 }
 
-// ShareInputs lets another loader use the inventory and the pipes that l has read. Call BufferPipes first.
+// ShareInputs lets another loader use the inventory, the list and the pipes that l has read. Call BufferPipes first.
 func (l *Loader) ShareInputs(other *Loader) {
-	other.Inventory, other.pipedVarFiles, other.readIdentity = l.Inventory, l.pipedVarFiles, l.readIdentity
+	other.Inventory, other.pipedVarFiles, other.readIdentity, other.list = l.Inventory, l.pipedVarFiles, l.readIdentity, l.list
 }
 
 // LoadsWithoutHost reports whether this host's scroll loads if nothing is read from the host.

@@ -124,6 +124,9 @@ func (l *Loader) BufferPipes() error {
 			return err
 		}
 	}
+	if l.readIdentity != nil {
+		return nil
+	}
 	l.readIdentity = sync.OnceValues(func() ([]byte, error) {
 		f, err := os.Open(l.env.Global.Identity)
 		if err != nil {

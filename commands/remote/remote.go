@@ -12,6 +12,7 @@ import (
 
 	"golem/commands/command"
 	"golem/commands/fleet"
+	"golem/commands/fleet/hostlist"
 	"golem/commands/load"
 	"golem/commands/ui"
 	"golem/internal/phrases"
@@ -95,6 +96,22 @@ func NewFleet(ctx context.Context, env *command.Env, loader *load.Loader, need S
 	return f, source.check(ctx, kept)
 }
 
+// UseLists lets a fleet load each host's scrolls together, for a plan or an apply.
+func UseLists(f *fleet.Fleet, loader *load.Loader) {
+	f.OpenList = func(ctx context.Context, h *fleet.Host) *hostlist.List {
+		paths, _ := loader.ScrollPaths(h) // NewFleet has already made this call successfully
+		if o, isListed := loader.ListOptions(ctx, h.InventoryEntry, paths); isListed {
+			return hostlist.New(o)
+		}
+		return nil
+	}
+	f.FindLeavers = func(ctx context.Context, h *fleet.Host, r fleet.RemoteSource, held []hostlist.Held) ([]string, error) {
+		o := loader.RemoteOptions(ctx, h, r)
+		o.Read = r.ReadData
+		return h.List.FindLeavers(held, o)
+	}
+}
+
 // NewScreen returns the Screen that prints through u.
 func NewScreen(u *ui.UI) fleet.Screen {
 	return fleet.Screen{
@@ -168,6 +185,12 @@ func (s scrollSource) load(ctx context.Context, h *fleet.Host, r fleet.RemoteSou
 	loadScroll := load.ForName
 	if s.need != ScrollName {
 		o.Read, loadScroll = r.ReadData, scrolls.Load
+	}
+	if r.Leaver != "" {
+		return h.List.LoadLeaver(r.Leaver, o)
+	}
+	if h.List != nil {
+		loadScroll = h.List.Load
 	}
 	scroll, err := loadScroll(cmp.Or(r.ScrollPath, paths[0]), o)
 	switch {

@@ -1,6 +1,7 @@
 package runcmd
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -45,7 +46,7 @@ func (opts *plannerOptions) isCacheable(env *command.Env) bool {
 	if env.Host != nil && (checkpoint.StoreOn(env.Host).HasPending() || env.HasCheckpointOnFullDisk()) {
 		return false
 	}
-	if opts.noCache || !isWholePlan || slices.ContainsFunc(env.Global.VarFiles, load.IsPipe) {
+	if isBypassed := opts.noCache || opts.step.leaver() != ""; isBypassed || !isWholePlan || slices.ContainsFunc(env.Global.VarFiles, load.IsPipe) {
 		return false
 	}
 	return env.Args.Len() <= 1 && !plan.IsSaved(env.Args.First())
@@ -75,7 +76,7 @@ func (c *planCache) lookup(ctx context.Context) *plan.Plan {
 
 // startTracing starts recording the files that the loader and the host read.
 func (c *planCache) startTracing() {
-	entry := &unchanged.Memory{Began: time.Now(), Journal: c.env.JournalPath, Host: c.env.Host}
+	entry := &unchanged.Memory{Began: cmp.Or(c.planner.loader.List().LoadedAt(), time.Now()), Journal: c.env.JournalPath, Host: c.env.Host}
 	c.entry, c.env.Host.Trace = entry, &host.Trace{}
 	c.planner.loader.OnRead = func(path string) {
 		c.mu.Lock()
@@ -187,7 +188,7 @@ func (c *planCache) fileAndKey() (file string, key [32]byte, err error) {
 	text, err := json.Marshal([]any{
 		c.env.Version, host.StatOf(&st), os.Geteuid(), os.Getegid(), groups, c.env.JournalPath, o.Machine, o.Root,
 		c.env.Host.Root, scroll, c.planner.loader.Inputs(scroll), c.env.Global.Identity, os.Getenv("PATH"),
-		facts.Of(c.env.Host), loadedWith,
+		facts.Of(c.env.Host), loadedWith, c.planner.opts.step != nil,
 	})
 	return filepath.Join(c.env.JournalPath+state.UnchangedSuffix, hex.EncodeToString(name[:8])), sha256.Sum256(text), err
 }

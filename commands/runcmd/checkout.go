@@ -122,6 +122,9 @@ func (pl *planner) annotate(ctx context.Context, journal historyReader, g goal, 
 	if g.destroy {
 		return nil
 	}
+	if g.scroll.IsLeaving() {
+		p.Notes = append(p.Notes, "The inventory no longer lists the scroll "+g.lineage+" for this host, so golem undoes it.")
+	}
 	if err := pl.judgeCheckout(journal, last, clone, p); err != nil {
 		return err
 	}
@@ -135,7 +138,7 @@ func (pl *planner) annotate(ctx context.Context, journal historyReader, g goal, 
 	if pl.env.Job == nil {
 		return nil
 	}
-	if pl.env.Job.Outcome.IsNew = isNewHere; isNewHere && pl.env.Job.IsScrollAssigned {
+	if pl.env.Job.Outcome.IsNew = isNewHere; isNewHere && pl.env.Job.IsScrollAssigned && g.scroll.List == nil { // a list has its own notes
 		return warnOfOtherScrolls(journal, p, pl.env.Job.Siblings)
 	}
 	return nil
@@ -282,8 +285,12 @@ func warnOfOtherScrolls(journal historyReader, p *plan.Plan, assigned []string) 
 		if err != nil {
 			return err
 		}
+		listing, err := state.ListingRow.Of(name).Text(journal) // such a scroll has its own note, or has left
+		if err != nil {
+			return err
+		}
 		isApplied := last != nil && last.Run.Command != "destroy" && snap.Lineages[name].Source != ""
-		if isApplied && !slices.Contains(assigned, name) {
+		if isApplied && listing == "" && !slices.Contains(assigned, name) {
 			prependWarning(p, "inventory", fmt.Sprintf("The host also has the scroll %q, which stays. If it has moved from that one, undo it there: golem destroy --name %s",
 				name, host.CommandText([]string{name})))
 		}

@@ -66,6 +66,7 @@ func (opts *planOptions) run(ctx context.Context, env *command.Env) error {
 	case opts.markdown && env.UI.JSON:
 		return env.Usagef("--markdown does not go with --json")
 	}
+	opts.onlyLooks = opts.drift
 	pl := newPlanner(env, &opts.plannerOptions)
 	switch several, err := findSeveral(ctx, pl); {
 	case err != nil:
@@ -340,6 +341,7 @@ func (opts *graphOptions) run(ctx context.Context, env *command.Env) error {
 	if format != plan.Mermaid && format != plan.Dot {
 		return env.Usagef("--format is mermaid or dot, not %q", string(format))
 	}
+	opts.onlyLooks = true
 	pl := newPlanner(env, &opts.plannerOptions)
 	switch several, err := findSeveral(ctx, pl); {
 	case err != nil:

@@ -66,6 +66,9 @@ func (pl *planner) savePlan(ctx context.Context, file string, g goal, p *plan.Pl
 		head.Source, body.Digest = g.scroll.Source, g.scroll.Digest
 		body.Inputs = pl.loader.Inputs(g.scroll.Source)
 	}
+	if g.scroll.IsLeaving() { // it has no source to compare
+		body.Inputs = plan.SavedInputs{}
+	}
 	if scroll := g.desiredScroll(); scroll != nil {
 		own := *scroll
 		own.Files = nil // the source text is only needed for snippets in diagnostics

@@ -31,6 +31,8 @@ type plannerOptions struct {
 	noCheckpoint       bool
 	targets, excludes  []string
 
+	onlyLooks bool // golem graph, or plan --drift
+
 	fleetLoader *load.Loader // set by newFleet
 	step        *step        // set if the command works on one of this host's several scrolls
 }
@@ -129,7 +131,9 @@ func (pl *planner) loadGoal(ctx context.Context) (goal, error) {
 		g.policies, err = pl.env.HostPolicies()
 		return g, err
 	}
-	loadScroll := pl.loader.Load
+	loadScroll := func(ctx context.Context) (*scrolls.Scroll, error) {
+		return pl.loader.LoadListed(ctx, pl.opts.step.leaver())
+	}
 	if g.destroy {
 		loadScroll = pl.loader.LoadForName
 	}
@@ -203,20 +207,15 @@ func (pl *planner) plan(ctx context.Context, g goal) (*plan.Plan, error) {
 func (pl *planner) planFromSnapshot(ctx context.Context, g goal, journal *state.Reader, snap *state.Snapshot) (*plan.Plan, error) {
 	in := plan.Input{
 		Context: ctx, Scroll: g.desiredScroll(), Policies: g.policies, Lineage: g.lineage, Host: facts.Hostname(pl.env.Host), Snapshot: snap,
-		NoObserve: pl.opts.noObserve, Choice: pl.opts.choice(), History: journal,
+		NoObserve: pl.opts.noObserve, Choice: pl.opts.choice(), History: journal, FollowsPlans: pl.followsPlans(),
 	}
 	if g.scroll != nil {
 		in.Source = g.scroll.Source
 	}
-	if g.rollbackTo != nil {
-		interrupted := snap.Dead != nil && snap.Dead.Run.Lineage == g.lineage
-		t, err := apply.FindTargetOn(pl.env.Host, journal, g.lineage, *g.rollbackTo, interrupted)
-		if err != nil {
-			return nil, err
-		}
-		paceGCForScroll(t.Scroll)
-		in.Scroll, in.Back = t.Scroll, t.Back()
+	if err := pl.addTargetAndList(&in, g, journal); err != nil {
+		return nil, err
 	}
+	snap = in.Snapshot
 	if g.lineage == port.UpgradeLineage && g.scroll != nil {
 		blocks, err := apply.UpgradeBlocks(journal, g.scroll.Policies[""].Timeout)
 		if err != nil {
@@ -245,6 +244,26 @@ func (pl *planner) planFromSnapshot(ctx context.Context, g goal, journal *state.
 	}
 	p.Lack(unplanned)
 	return p, nil
+}
+
+// addTargetAndList gives the input of a plan the target of a rollback, and the host's other scrolls.
+func (pl *planner) addTargetAndList(in *plan.Input, g goal, journal *state.Reader) (err error) {
+	var target *revisions.Target
+	if snap := in.Snapshot; g.rollbackTo != nil {
+		interrupted := snap.Dead != nil && snap.Dead.Run.Lineage == g.lineage
+		if target, err = apply.FindTargetOn(pl.env.Host, journal, g.lineage, *g.rollbackTo, interrupted); err != nil {
+			return err
+		}
+		paceGCForScroll(target.Scroll)
+		in.Scroll, in.Back = target.Scroll, target.Back()
+	}
+	if g.rollbackTo != nil || g.destroy {
+		in.List, err = revisions.Undo{Order: pl.undoOrder(), Undoes: pl.env.Origin.Undoes}.List(journal, in.Snapshot, g.lineage, target)
+	} else if in.Scroll != nil {
+		in.List = in.Scroll.List
+	}
+	in.Snapshot = plan.AfterHandOvers(in.Snapshot, in.List)
+	return err
 }
 
 // planWithTrials implements plan --try. It runs p's captured command glyphs on a copy of the host, and plans again with

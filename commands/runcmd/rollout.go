@@ -65,6 +65,7 @@ func (opts *plannerOptions) newFleet(ctx context.Context, env *command.Env, need
 	}
 	if need == remote.WholeScroll {
 		f.Notes = append(f.Notes, opts.fleetLoader.InventoryNotes(f.Hosts)...)
+		remote.UseLists(f, opts.fleetLoader)
 	}
 	f.LoadOffline = func(m *scrolls.Member, path string) (*scrolls.Scroll, error) {
 		o := opts.fleetLoader.OfflineOptions(ctx, m)
@@ -95,6 +96,7 @@ func (opts *runOptions) newRollout(ctx context.Context, env *command.Env) (*flee
 	if err != nil {
 		return nil, err
 	}
+	opts.fleetLoader.IsUnattended = opts.autoApprove
 	f.Command.Unattended, f.Command.ConfirmWithin, f.Command.Reboots = opts.autoApprove, opts.confirmWithin.Value, opts.reboot.enabled
 	f.Command.GuardsLogin, f.Command.HasVars = opts.appliesScroll() && !opts.confirmWithin.IsSet, len(env.Global.Vars) > 0
 	for _, file := range env.Global.VarFiles {

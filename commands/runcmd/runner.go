@@ -40,6 +40,7 @@ type runner struct {
 func newRunner(env *command.Env, opts *runOptions) *runner {
 	pl := newPlanner(env, &opts.plannerOptions)
 	pl.isUnreviewed = opts.autoApprove && opts.planFile == ""
+	pl.loader.IsUnattended = pl.isUnreviewed
 	return &runner{env: env, opts: opts, planner: pl, cache: newPlanCache(pl)}
 }
 
@@ -180,6 +181,7 @@ func (r *runner) applyOptions(g goal, journal *state.Journal, events *display.Ru
 		Tell: r.announceAtEachLeaf(events.ShowEvent), Watch: events.SetActivity, Loaded: paceGCForScroll,
 	}
 	o.HasLaterScroll, o.FollowsChanges = r.planner.hasLaterScroll(), r.opts.step != nil && r.opts.step.followsChanges
+	o.FollowsPlans, o.UndoOrder = r.env.Job != nil && r.env.Job.FollowsPlans, r.planner.undoOrder()
 	if r.env.Job != nil {
 		o.Blocked = r.env.Job.Blocked
 	}

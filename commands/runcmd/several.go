@@ -9,6 +9,7 @@ import (
 	"golem/apply"
 	"golem/commands/command"
 	"golem/commands/fleet"
+	"golem/commands/fleet/hostlist"
 	"golem/commands/fleet/rollout"
 	"golem/commands/load"
 	"golem/internal/phrases"
@@ -19,10 +20,12 @@ import (
 
 // A step is one scroll's part of a severalRun.
 type step struct {
-	fleet.Scroll        // without a Path, the step works by the name alone
-	planFile     string // the step's own plan file, to write or to apply
-	undoes       string // the id of the run that the step rolls back
-	destroysNew  bool   // a rollback destroys the scroll, since the undone release has brought it
+	fleet.Scroll          // without a Path, the step works by the name alone
+	planFile     string   // the step's own plan file, to write or to apply
+	undoes       string   // the id of the run that the step rolls back
+	isLeaving    bool     // the scroll has left the host's list, so the step applies an empty one
+	order        []string // the names of all steps
+	destroysNew  bool     // a rollback destroys the scroll, since the undone release has brought it
 
 	run            *severalRun // set for golem plan
 	isLast         bool        // set for a command that changes the host
@@ -46,6 +49,14 @@ func (s *step) name() string {
 	return s.Name
 }
 
+// leaver returns the name of a scroll that has left the host's list, or "". s may be nil.
+func (s *step) leaver() string {
+	if s == nil || !s.isLeaving {
+		return ""
+	}
+	return s.Name
+}
+
 // A severalRun implements rollout.Scrolls for this host.
 type severalRun struct {
 	env    *command.Env
@@ -54,8 +65,9 @@ type severalRun struct {
 	// plan and apply do one step's work, with env set up for that step.
 	plan, apply func(context.Context, *step) error
 
-	hasPrinted bool
-	fatal      error // a usage error or an interrupt, which ends the whole command
+	hasPrinted  bool
+	hasConflict bool  // the scrolls contradict each other, which one step has reported for all
+	fatal       error // a usage error or an interrupt, which ends the whole command
 }
 
 // findSeveral returns the run for this host's scrolls, if the command takes several from the inventory, and otherwise nil.
@@ -64,17 +76,41 @@ func findSeveral(ctx context.Context, pl *planner) (*severalRun, error) {
 		return nil, nil
 	}
 	listed, err := pl.loader.LocalScrolls(ctx)
-	if err != nil || len(listed) < 2 {
+	if err != nil {
 		return nil, nil //nolint:nilerr // the ordinary command meets the same error, and also tells golem status and on_failure
+	}
+	run := &severalRun{env: pl.env, loader: pl.loader}
+	if err := run.addLeavers(ctx, pl.opts, listed); err != nil {
+		return nil, err
+	}
+	if len(listed) == 0 && len(run.steps) > 0 { // the host has only its one "scroll" left
+		path, _, err := pl.loader.LocalScroll(ctx)
+		if listed = []fleet.Scroll{{Path: path}}; err != nil {
+			return nil, err
+		}
+	}
+	if len(listed)+len(run.steps) < 2 {
+		return nil, nil
 	}
 	if pl.opts.choice() != nil && !pl.opts.rollback {
 		return nil, load.SeveralScrollsError("a run with --target or --exclude", "this host", listed)
 	}
-	run := &severalRun{env: pl.env, loader: pl.loader}
 	for _, s := range rollout.InOrder(listed, pl.opts.isUndo()) {
 		run.steps = append(run.steps, &step{Scroll: s})
 	}
 	return run, pl.loader.BufferPipes()
+}
+
+// addLeavers adds a step for each scroll that has left the host's list.
+func (run *severalRun) addLeavers(ctx context.Context, opts *plannerOptions, listed []fleet.Scroll) error {
+	if !opts.appliesScroll() || opts.onlyLooks {
+		return nil
+	}
+	leavers, err := run.loader.OpenList(ctx, listed)
+	for _, name := range leavers {
+		run.steps = append(run.steps, &step{Scroll: fleet.Scroll{Name: name}, isLeaving: true})
+	}
+	return err
 }
 
 func (run *severalRun) sequence(isSaved bool) rollout.Sequence[*step] {
@@ -118,6 +154,14 @@ func (run *severalRun) do(ctx context.Context, s *step, work func(context.Contex
 	if run.fatal != nil {
 		return run.fatal
 	}
+	if run.hasConflict {
+		s.code = command.ExitFailure
+		return s.code
+	}
+	s.order = nil
+	for _, other := range run.steps {
+		s.order = append(s.order, other.name())
+	}
 	defer run.enter(s)()
 	err := run.env.ReopenHost() // an earlier scroll may have changed what the host has cached
 	if err == nil {
@@ -134,6 +178,7 @@ func (run *severalRun) do(ctx context.Context, s *step, work func(context.Contex
 		run.fatal = err
 	default:
 		redactor := run.env.UI.Redactor()
+		run.hasConflict = errors.As(err, new(hostlist.ConflictError))
 		s.code = command.ExitCodeOf(err)
 		s.failures = append(s.failures, apply.HostFailure{Cause: redactor.RedactMessage(err.Error()), Hint: redactor.RedactMessage(phrases.HintOf(err))})
 		run.env.UI.PrintError(err)

@@ -214,8 +214,11 @@ func (run *severalRun) finishStep(r *runner, err error) error {
 		return err
 	}
 	s.hasBegun, s.hasRevision = r.report.Ran(), r.hasRevision(err)
+	if s.hasBegun || r.report.Recovered != nil {
+		run.loader.List().NoteChange()
+	}
 	isWorseUndo := r.opts.isUndo() && (r.report.IsOnlyWorse() || r.report.IsOnlyNotInEffect()) // the undo of the next scroll may mend that
-	if errors.Is(err, command.ExitPartial) && (r.report.IsOnlyBlocked() || isWorseUndo) {
+	if errors.Is(err, command.ExitPartial) && (r.report.IsOnlyBlocked() || r.report.AwaitsCorrection() || isWorseUndo) {
 		s.code = command.ExitPartial
 		return nil
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"golem/commands/fleet"
+	"golem/commands/fleet/hostlist"
 	"golem/plan"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -19,6 +20,22 @@ func (pl *planner) mayWait() bool {
 		return pl.env.Job.MayWait
 	}
 	return pl.opts.step != nil && len(pl.opts.step.earlier) > 0
+}
+
+// followsPlans returns apply.Options.FollowsPlans.
+func (pl *planner) followsPlans() bool {
+	return pl.mayWait() || (pl.env.Job != nil && pl.env.Job.FollowsPlans)
+}
+
+// undoOrder returns apply.Options.UndoOrder.
+func (pl *planner) undoOrder() []string {
+	switch {
+	case pl.env.Job != nil:
+		return pl.env.Job.UndoOrder
+	case pl.opts.step != nil:
+		return pl.opts.step.order
+	}
+	return nil
 }
 
 // hasSiblings reports whether the run has other scrolls for this host.
@@ -69,7 +86,8 @@ func lackOnHost(g goal, err error) error {
 
 // unlessLoadWaits returns the error of a load, or nil if only the host's present state has caused it, and the scroll waits.
 func (pl *planner) unlessLoadWaits(ctx context.Context, err error) error {
-	isOfHost := pl.env.Job == nil && pl.mayWait() && pl.loader.LoadsWithoutHost(ctx)
+	mayWait := pl.mayWait() && !errors.As(err, new(hostlist.ConflictError))
+	isOfHost := pl.env.Job == nil && mayWait && pl.loader.LoadsWithoutHost(ctx)
 	if isOfHost && pl.waits(goal{}, nil, err) {
 		return nil
 	}

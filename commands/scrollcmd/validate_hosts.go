@@ -8,6 +8,7 @@ import (
 
 	"golem/commands/command"
 	"golem/commands/fleet"
+	"golem/commands/fleet/hostlist"
 	"golem/plan"
 	"golem/scrolls"
 )
@@ -74,10 +75,14 @@ func (v *validator) validateHosts(ctx context.Context, hosts []*fleet.Host) erro
 func (v *validator) validateHost(ctx context.Context, h *fleet.Host, all *fleetValidation) error {
 	var entries []validationJSON
 	paths, pathErr := v.loader.ScrollPaths(h)
+	loaded := map[string]*scrolls.Scroll{}
 	for i, path := range paths {
 		c := hostResult{name: h.Name, err: pathErr}
 		if c.err == nil {
 			c.scroll, c.err = v.loadOffline(ctx, h, path)
+		}
+		if loaded[path] = c.scroll; c.err == nil {
+			c.err = v.conflictsOf(ctx, h, path, paths, loaded)
 		}
 		if errors.Is(c.err, context.Canceled) {
 			return c.err
@@ -99,6 +104,32 @@ func (v *validator) validateHost(ctx context.Context, h *fleet.Host, all *fleetV
 	}
 	own.Host = h.Name
 	all.doc.Hosts, all.doc.Valid = append(all.doc.Hosts, own), all.doc.Valid && own.Valid
+	return nil
+}
+
+// conflictsOf compares the scroll at path with the host's other scrolls: the selected ones that are loaded already, and all that
+// the command leaves out.
+func (v *validator) conflictsOf(ctx context.Context, h *fleet.Host, path string, selected []string, loaded map[string]*scrolls.Scroll) error {
+	if !hostlist.Has(h.InventoryEntry, path) {
+		return nil
+	}
+	o := v.loader.OfflineOptions(ctx, h.InventoryEntry)
+	o.Name = "" // --name would rename the others
+	var all []*scrolls.Scroll
+	for _, listed := range h.InventoryEntry.AllScrolls() {
+		var s *scrolls.Scroll
+		if at := slices.IndexFunc(selected, func(p string) bool { return scrolls.IsSameFile(p, listed) }); at >= 0 {
+			s = loaded[selected[at]]
+		} else {
+			s, _ = scrolls.Load(listed, o) // its own mistakes are not this command's business
+		}
+		if s != nil {
+			all = append(all, s)
+		}
+	}
+	if found := scrolls.Conflicts(o.Kinds, all, func(s *scrolls.Scroll) bool { return s == loaded[path] }); found != nil {
+		return found
+	}
 	return nil
 }
 

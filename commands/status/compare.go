@@ -15,7 +15,9 @@ type Origin struct {
 	Source   string         `json:"Source"` // the scroll's path
 	Checkout state.Checkout `json:"Checkout"`
 	Releases Releases       `json:"Releases"`
-	Ancestry                // the history of Scroll.MatchesCommit
+	// WasListed is true if an inventory's list has given the scroll to the host.
+	WasListed bool `json:"WasListed,omitempty"`
+	Ancestry       // the history of Scroll.MatchesCommit
 }
 
 // MarkBehind compares each scroll's commit across hosts. It adds a Behind problem if another host has a newer commit,
@@ -37,6 +39,9 @@ func MarkBehind(hosts []*Host, isAncestor func(older, newer string) bool) {
 	}
 	for _, h := range hosts {
 		for _, s := range h.Scrolls {
+			if s.isStray { // no apply brings it up to date
+				continue
+			}
 			wanted := slices.DeleteFunc(slices.Clone(distinct[s.Name]), Scroll.hasMissedRollback)
 			if p := compareWithOthers(s, wanted, precedes); p != nil {
 				h.Problems = append(h.Problems, *p)
@@ -82,6 +87,17 @@ func (h *Host) AddMissingScroll(path string) {
 	h.AddProblem(NotApplied, "", fmt.Sprintf("the host lacks the inventory's scroll %q", path), "golem plan")
 }
 
+// NameStrays adds a note on each scroll that the inventory does not give to the host. Call it once the others are marked as
+// assigned. Unless the host has a list, it names only the scrolls that a list has given.
+func (h *Host) NameStrays(hasList bool) {
+	for i, s := range h.Scrolls {
+		if !s.IsAssigned && (hasList || s.Origin.WasListed) {
+			h.Scrolls[i].isStray = true
+			h.AddProblem(Note, s.Name, "the inventory does not list it for the host", "golem destroy --name "+s.Name)
+		}
+	}
+}
+
 // AddUnknownScroll adds a note on an inventory's scroll whose name golem cannot read.
 func (h *Host) AddUnknownScroll(path string) {
 	h.AddProblem(Note, "", "golem cannot tell whether the host has the scroll "+path+", which does not load here", "golem plan")
@@ -108,7 +124,9 @@ func (h *Host) Expect(commit string, isAncestor func(older, newer string) bool) 
 				why = "the inventory does not name it for the host"
 			}
 			h.Scrolls[i].isNotCompared = true
-			h.AddProblem(Note, s.Name, "not compared, because "+why, "")
+			if !s.isStray {
+				h.AddProblem(Note, s.Name, "not compared, because "+why, "")
+			}
 		}
 	}
 	for _, s := range compared {

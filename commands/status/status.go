@@ -63,6 +63,7 @@ type Scroll struct {
 	Origin     Origin `json:"-"`
 	IsAssigned bool   `json:"-"` // the inventory names this scroll for the host
 
+	isStray       bool       // see Host.NameStrays
 	isNotCompared bool       // --expect has left the scroll out
 	rolledBack    []Releases // of all hosts that have rolled this scroll back
 }

@@ -139,18 +139,20 @@ func (c *collector) lastRun(name string) (run *status.Run, err error) {
 }
 
 // addScroll adds the status of an applied scroll. The argument comes from apply.AppliedChecks, so it has checks but no
-// glyphs. A scroll that manages nothing after golem destroy or golem try is skipped.
+// glyphs. A scroll that manages nothing after golem destroy or golem try, or that has left its list, is skipped.
 func (c *collector) addScroll(ctx context.Context, scroll *scrolls.Scroll) error {
 	run, err1 := c.lastRun(scroll.Name)
 	last, err2 := c.journal.LastApplied(scroll.Name)
 	match, err3 := status.ReadMatch(c.env.JournalPath, c.journal, scroll.Name)
 	checkouts, err4 := c.checkoutsOf(scroll.Name)
 	revisions, err5 := c.journal.Revisions(scroll.Name)
-	if err := cmp.Or(err1, err2, err3, err4, err5); err != nil {
+	var listing *scrolls.Listing
+	if err := cmp.Or(err1, err2, err3, err4, err5, state.ListingRow.Of(scroll.Name).Load(c.journal, &listing)); err != nil {
 		return err
 	}
 	hasGlyphs := slices.ContainsFunc(c.snap.Applied, func(a state.Applied) bool { return a.Lineage == scroll.Name })
-	isOver := run.Command == "try" || (run.Command == "destroy" && !run.Failed)
+	isUndone := run.Command == "destroy" || (listing != nil && listing.HasLeft)
+	isOver := run.Command == "try" || (isUndone && !run.Failed)
 	if isOver && !hasGlyphs {
 		return nil
 	}
@@ -159,6 +161,7 @@ func (c *collector) addScroll(ctx context.Context, scroll *scrolls.Scroll) error
 		FailingChecks: []status.Finding{}, FailedUnits: []status.Finding{}, MatchesCommit: match.Commit, Checkouts: checkouts,
 		Origin: status.Origin{Source: c.snap.Lineages[scroll.Name].Source, Ancestry: match.Ancestry, Releases: status.ReadReleases(revisions, match)},
 	}
+	own.Origin.WasListed = listing != nil
 	if last != nil {
 		own.Origin.Checkout = last.Run.Checkout
 		own.Commit, own.AppliedBy, own.AppliedAt = last.Run.Checkout.Commit, c.env.UserOf(last.Run), status.NormalizeTime(last.At)

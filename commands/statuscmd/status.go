@@ -136,4 +136,7 @@ func markListed(ctx context.Context, env *command.Env, h *status.Host) {
 			h.AddMissingScroll(s.Path)
 		}
 	}
+	if knowsAll := !slices.ContainsFunc(listed, func(s fleet.Scroll) bool { return s.Name == "" }); len(listed) > 0 && knowsAll && env.Global.Name == "" {
+		h.NameStrays(true)
+	}
 }

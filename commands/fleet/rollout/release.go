@@ -17,7 +17,8 @@ type History struct {
 }
 
 // SplitHistory returns a History for each scroll in a host's journal, in the order of a rollback. listed has the names in the
-// inventory's order. The journal's other scrolls come first, since they may need the listed ones.
+// inventory's order. The journal's other scrolls come first, since they may need the listed ones. For the same reason, a
+// scroll that has left the list comes back last.
 func SplitHistory(host string, past *revisions.PastRuns, listed []string) (all []History) {
 	for _, run := range slices.Concat(past.Newest, past.Undoable) {
 		if slices.ContainsFunc(all, func(h History) bool { return h.Scroll == run.Lineage }) {
@@ -31,6 +32,9 @@ func SplitHistory(host string, past *revisions.PastRuns, listed []string) (all [
 	rank := func(h History) int {
 		if at := slices.Index(listed, h.Scroll); at >= 0 {
 			return at
+		}
+		if slices.ContainsFunc(past.Newest, func(run revisions.PastRun) bool { return run.Lineage == h.Scroll && run.HasLeft }) {
+			return -1
 		}
 		return len(listed)
 	}
