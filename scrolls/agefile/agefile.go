@@ -1,4 +1,6 @@
 // Package agefile reads and writes the files of variables that age has encrypted.
+//
+// agefile.go decrypts a file, recipients.go encrypts one, and header.go tells which keys can read it.
 package agefile
 
 import (
@@ -6,20 +8,47 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	"filippo.io/age"
 	"filippo.io/age/agessh"
 	"filippo.io/age/armor"
 	"golang.org/x/crypto/ssh"
+
+	"golem/internal/pattern"
 )
 
 const binaryHeader = "age-encryption.org/v1\n"
 
-// IsEncrypted reports whether src begins like an age file, binary or armored.
+// IsEncrypted reports whether src begins like an age file, binary or armored, or like git's conflict of such files.
 func IsEncrypted(src []byte) bool {
-	src = bytes.TrimLeft(src, "\r\n \t")
+	src = bytes.TrimLeft(withoutBOM(src), "\r\n \t")
+	if ConflictMarkAt(src) == 0 {
+		return bytes.Contains(src, []byte("\n"+armor.Header)) || bytes.Contains(src, []byte("\n"+binaryHeader))
+	}
 	return IsBinary(src) || bytes.HasPrefix(src, []byte(armor.Header))
+}
+
+func withoutBOM(text []byte) []byte { return bytes.TrimPrefix(text, []byte("\uFEFF")) }
+
+var conflictMark = pattern.Of(`(?m)^(<{7,}|={7,}|>{7,}|\|{7,})( .*)?\r?$`)
+
+// ConflictMarkAt returns the offset of the first line that is one of git's conflict marks, or -1.
+func ConflictMarkAt(text []byte) int {
+	if found := conflictMark().FindIndex(text); found != nil {
+		return found[0]
+	}
+	return -1
+}
+
+// CheckMerged returns an error if git has left its conflict marks in src, the content of the named age file.
+func CheckMerged(name string, src []byte) error {
+	if ConflictMarkAt(withoutBOM(src)) < 0 {
+		return nil
+	}
+	return &hintedError{
+		fmt.Sprintf("read variables %s: it has git's conflict marks", name),
+		"set up git as golem explain secrets says, and merge the file again: git checkout --merge FILE; or keep one side: git checkout --ours FILE",
+	}
 }
 
 // IsBinary reports whether src begins like an age file without armor.
@@ -33,12 +62,18 @@ func (e *hintedError) Error() string { return e.text }
 // Hint returns the advice.
 func (e *hintedError) Hint() string { return e.hint }
 
+// A lockedError reports that the user has no key for a file.
+type lockedError struct{ hintedError }
+
+// IsLocked reports whether err only says that the user has no key for a file.
+func IsLocked(err error) bool { return errors.As(err, new(*lockedError)) }
+
 // NoKeyError reports that the named file is encrypted, and the user gave no key.
 func NoKeyError(name string) error {
-	return &hintedError{
+	return &lockedError{hintedError{
 		fmt.Sprintf("read variables %s: it is encrypted, and no key was given", name),
 		"name the file with your age key: --identity FILE, or GOLEM_IDENTITY",
-	}
+	}}
 }
 
 // Keys are the private keys in one file. The zero value has none.
@@ -49,6 +84,7 @@ type Keys struct {
 
 // ParseKeys parses the text of the file at path: age keys, or one private ssh key.
 func ParseKeys(path string, text []byte) (Keys, error) {
+	text = withoutBOM(text)
 	if all, err := age.ParseIdentities(bytes.NewReader(text)); err == nil {
 		return Keys{path, all}, nil
 	}
@@ -67,77 +103,35 @@ func ParseKeys(path string, text []byte) (Keys, error) {
 
 // Decrypt returns the clear text of src, which is the content of the named file.
 func (k Keys) Decrypt(name string, src []byte) (text []byte, err error) {
+	if err := CheckMerged(name, src); err != nil {
+		return nil, err
+	}
 	if len(k.all) == 0 {
 		return nil, NoKeyError(name)
 	}
-	in := io.Reader(bytes.NewReader(src))
-	if !IsBinary(src) {
-		in = armor.NewReader(in)
-	}
-	out, err := age.Decrypt(in, k.all...)
+	out, err := age.Decrypt(withoutArmor(src), k.all...)
 	if err == nil {
 		text, err = io.ReadAll(out)
 	}
 	switch {
 	case errors.As(err, new(*age.NoIdentityMatchError)):
-		return nil, &hintedError{
+		return nil, &lockedError{hintedError{
 			fmt.Sprintf("read variables %s: no key in %s opens it", name, k.path),
 			"add your public key to recipients.txt, and let somebody who can read the file run golem vars rekey",
-		}
+		}}
 	case err != nil:
-		return nil, fmt.Errorf("read variables %s: decrypt it: it is damaged, or cut short", name)
+		return nil, damagedError(name)
 	}
 	return text, nil
 }
 
-// Recipients are the public keys in one file.
-type Recipients struct {
-	Path string
-	all  []age.Recipient
+func damagedError(name string) error {
+	return &hintedError{fmt.Sprintf("read variables %s: decrypt it: it is damaged, or cut short", name), "restore it from git, or from a backup"}
 }
 
-// ParseRecipients parses the text of the file at path, as age -R does. No error quotes a line, which may be a private key.
-func ParseRecipients(path string, text []byte) (*Recipients, error) {
-	r := &Recipients{Path: path}
-	for i, line := range strings.Split(string(text), "\n") {
-		if line = strings.TrimSpace(line); line == "" || strings.HasPrefix(line, "#") {
-			continue
-		}
-		if keys, err := age.ParseRecipients(strings.NewReader(line)); err == nil {
-			r.all = append(r.all, keys...)
-		} else if key, err := agessh.ParseRecipient(line); err == nil {
-			r.all = append(r.all, key)
-		} else {
-			return nil, &hintedError{
-				fmt.Sprintf("read recipients %s: line %d is no public key that golem can use", path, i+1),
-				"write the output of age-keygen -y KEY, or a public ssh key (ed25519 or RSA); golem runs no plugins of age",
-			}
-		}
+func withoutArmor(src []byte) io.Reader {
+	if IsBinary(src) {
+		return bytes.NewReader(src)
 	}
-	if len(r.all) == 0 {
-		return nil, &hintedError{fmt.Sprintf("read recipients %s: it has no key", path), "add yours: age-keygen -y KEY >> " + path}
-	}
-	return r, nil
-}
-
-// Len returns the number of keys.
-func (r *Recipients) Len() int { return len(r.all) }
-
-// Encrypt returns text as an age file for all recipients.
-func (r *Recipients) Encrypt(text []byte, isBinary bool) ([]byte, error) {
-	var file bytes.Buffer
-	out, finish := io.Writer(&file), func() error { return nil }
-	if !isBinary {
-		armored := armor.NewWriter(out)
-		out, finish = armored, armored.Close
-	}
-	in, err := age.Encrypt(out, r.all...)
-	if err == nil {
-		_, err = in.Write(text)
-		err = errors.Join(err, in.Close(), finish())
-	}
-	if err != nil {
-		return nil, fmt.Errorf("encrypt for %s: %w", r.Path, err)
-	}
-	return file.Bytes(), nil
+	return armor.NewReader(bytes.NewReader(withoutBOM(src)))
 }
