@@ -2,8 +2,11 @@ package scrolls
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"slices"
+
+	"github.com/hashicorp/hcl/v2"
 
 	"golem/scrolls/agefile"
 )
@@ -22,6 +25,9 @@ func (s *sourceFiles) readVariables(name string) (src []byte, sealed bool, err e
 		return nil, false, err
 	}
 	if sealed = agefile.IsEncrypted(src); sealed {
+		if err := agefile.CheckMerged(name, src); err != nil {
+			return nil, true, err
+		}
 		if src, err = s.decrypt(name, src); err != nil {
 			return nil, true, err
 		}
@@ -43,11 +49,47 @@ func CheckKey(path string, o Options) error {
 		}
 	}
 	for _, name := range append(files, o.VarFiles...) {
-		if _, sealed, _ := s.readVariables(name); sealed {
-			return agefile.NoKeyError(name)
+		if _, _, err := s.readVariables(name); agefile.IsLocked(err) {
+			return err
 		}
 	}
 	return nil
+}
+
+// CheckNeededKey is like CheckKey, but ignores the files that Load would skip because of o.Name.
+func CheckNeededKey(path string, o Options) error {
+	locked := CheckKey(path, o)
+	if locked == nil || !o.isNamed() {
+		return locked
+	}
+	l, hasSecret := newLoader(o), false
+	_, err := l.run(func() error {
+		root, _, err := l.files.parseScroll(path)
+		if root != nil {
+			l.exprs.enterRoot(l.files.dir, root)
+			hasSecret = slices.ContainsFunc(l.variables.declareVariables(root), func(v *variable) bool { return v.isSensitive })
+		}
+		return err
+	})
+	if err == nil && hasSecret {
+		return locked
+	}
+	o.Member = nil // Load reports err
+	return CheckKey(path, o)
+}
+
+// skipsLockedFile reports whether the load may go on without a file of the inventory that the user cannot decrypt, and warns if so.
+// Such a file serves all scrolls of a host, and --name may select one that needs no secret.
+func (r *variableReader) skipsLockedFile(name string, known map[string]*variable) bool {
+	hasSecret := slices.ContainsFunc(slices.Collect(maps.Values(known)), func(v *variable) bool { return v.isSensitive })
+	if !r.opts.isNamed() || hasSecret {
+		return false
+	}
+	r.log.warn("Variable file is skipped",
+		name+" is skipped: no key of yours opens it, and the scroll declares no sensitive variable. "+
+			"If the file sets a variable of this scroll, write sensitive = true in that variable.",
+		hcl.Range{Filename: name, Start: hcl.InitialPos, End: hcl.InitialPos})
+	return true
 }
 
 // decrypt decrypts a file with the keys in Options.Identity.

@@ -24,7 +24,7 @@ func CheckName(name string) error {
 // ReadName returns the name that Load would give the scroll at path, without o.Name. It evaluates the scroll only if the
 // name is computed, so most mistakes in a scroll do not hide its name.
 func ReadName(path string, o Options) (string, error) {
-	o.Name = ""
+	o.Name, o.hadName = "", o.isNamed()
 	l, isComputed := newLoader(o), false
 	scroll, err := l.run(func() error {
 		root, _, err := l.files.parseScroll(path)

@@ -68,4 +68,8 @@ type Options struct {
 	earlier         earlierScrolls
 	isForName       bool // the load only serves to tell the scroll's name
 	ignoresDefaults bool // data that cannot be read is unknown, even with a default
+	hadName         bool // ReadName has cleared Name
 }
+
+// isNamed reports whether the user has passed --name.
+func (o *Options) isNamed() bool { return o.Name != "" || o.hadName }

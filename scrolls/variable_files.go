@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	hcljson "github.com/hashicorp/hcl/v2/json"
 
+	"golem/scrolls/agefile"
 	"golem/scrolls/syntax"
 )
 
@@ -22,10 +23,13 @@ func hasSecretVariable(known map[string]*variable) bool {
 // read, too: one of the inventory, or one for a load with Options.Placeholder.
 func (r *variableReader) readVarFile(name string, known map[string]*variable, values map[string]*variableInput, isOfInventory bool) error {
 	src, sealed, err := r.files.readVariables(name)
-	mayLackSecrets := r.opts.Offline || r.opts.Placeholder != nil
-	if sealed && mayLackSecrets && r.opts.Identity == "" {
+	isLocked, mayLackSecrets := agefile.IsLocked(err), r.opts.Offline || r.opts.Placeholder != nil
+	if isLocked && mayLackSecrets && r.opts.Identity == "" {
 		r.skippedEncrypted = true
 		r.opts.Preview.addNote("%s is encrypted, and may set variables that have their defaults here.", filepath.Base(name))
+		return nil
+	}
+	if isLocked && isOfInventory && r.skipsLockedFile(name, known) {
 		return nil
 	}
 	if err != nil {
@@ -52,9 +56,23 @@ func (r *variableReader) readVarFile(name string, known map[string]*variable, va
 
 // CheckVariableFile returns the mistakes in the text of a variable file that any scroll would refuse. No error shows the text.
 func CheckVariableFile(name string, src []byte) error {
-	l := newLoader(Options{})
+	_, err := ParseVariableFile(name, src)
+	return err
+}
+
+// A VariableFile is the parsed text of a variable file.
+type VariableFile struct {
+	Text   []byte // UTF-8 with LF line endings
+	IsJSON bool
+	Attrs  []*hcl.Attribute // in source order, with their ranges in Text; the values are constants
+}
+
+// ParseVariableFile parses the text of a variable file. It returns the errors of CheckVariableFile.
+func ParseVariableFile(name string, src []byte) (*VariableFile, error) {
+	l, f := newLoader(Options{}), &VariableFile{}
 	_, err := l.run(func() error {
 		attrs, err := l.variables.parseVarFile(name, src, true)
+		f.Attrs = attrs
 		for _, attr := range attrs {
 			if _, diags := attr.Expr.Value(nil); diags.HasErrors() {
 				l.log.fail("Value is not a constant", `Write a text in quotes, and $${ for ${ within them. A file of variables cannot use variables or functions.`, attr.NameRange)
@@ -62,7 +80,11 @@ func CheckVariableFile(name string, src []byte) error {
 		}
 		return err
 	})
-	return err
+	if err != nil {
+		return nil, err
+	}
+	f.Text, f.IsJSON, err = decodeVarFile(name, src)
+	return f, err
 }
 
 // parseVarFile returns the assignments of a variable file in source order, or none after a syntax error. If the file may
@@ -78,10 +100,21 @@ func (r *variableReader) parseVarFile(name string, raw []byte, mayHaveSecrets bo
 	if !mayHaveSecrets {
 		r.files.byName[name] = &hcl.File{Bytes: src}
 	}
+	parse, before := r.parseHCLVariables, len(r.log.diags)
 	if isJSON {
-		return r.parseJSONVariables(name, src, mayHaveSecrets), nil
+		parse = r.parseJSONVariables
 	}
-	return r.parseHCLVariables(name, src, mayHaveSecrets), nil
+	attrs := parse(name, src, mayHaveSecrets)
+	if !r.log.diags[before:].HasErrors() { // a heredoc may have lines that look like conflict marks
+		return attrs, nil
+	}
+	if at := agefile.ConflictMarkAt(src); at >= 0 {
+		r.log.diags = r.log.diags[:before]
+		r.log.fail("File has git's conflict marks",
+			"Keep one version of each variable, and delete the lines with <<<<<<<, ======= and >>>>>>>. If the file is encrypted, golem vars edit opens it.",
+			rangeIn(name, src, at, at))
+	}
+	return attrs, nil
 }
 
 // decodeVarFile converts a variable file to UTF-8 with LF line endings, and checks that it is within its parser's limits.

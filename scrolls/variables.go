@@ -23,6 +23,7 @@ type variable struct {
 	hasErrors   bool // the block, or a file that may set it, has an error
 	defaults    *typeexpr.Defaults
 	secret      bool
+	isSensitive bool // the block says so; secret is also set by a value from an encrypted file
 	nonNull     bool
 	isStrict    bool // an attribute that the type lacks is an error
 	validations []*hclsyntax.Block
@@ -174,7 +175,8 @@ func (r *variableReader) readVariableArgument(v *variable, attr *hclsyntax.Attri
 	case "type":
 		r.readVariableType(v, attr)
 	case "sensitive":
-		v.secret = r.log.literalBool(attr, false)
+		v.isSensitive = r.log.literalBool(attr, false)
+		v.secret = v.isSensitive
 	case "nullable":
 		v.nonNull = !r.log.literalBool(attr, true)
 	case "strict":

@@ -201,7 +201,7 @@ func (l *Loader) CheckAgeKey(ctx context.Context, hosts []*fleet.Host) (err erro
 		paths, _ := l.ScrollPaths(h) // the caller has checked this error
 		err = nil
 		for _, path := range paths {
-			err = cmp.Or(err, scrolls.CheckKey(path, l.OfflineOptions(ctx, h.InventoryEntry)))
+			err = cmp.Or(err, scrolls.CheckNeededKey(path, l.OfflineOptions(ctx, h.InventoryEntry)))
 		}
 		if err == nil {
 			break

@@ -18,6 +18,20 @@ func TestAMissingAgeKeyIsToldBeforeAnyLogin(t *testing.T) {
 	ended(t, o.apply(3, "web1,web2", "--json"), "web1=failed web2=settled") // a host that needs no key goes on
 }
 
+func TestANamedScrollWithoutSecretsNeedsNoAgeKey(t *testing.T) {
+	t.Parallel()
+	o := threeTrees(t)
+	o.files("secrets.age", "age-encryption.org/v1\n", "golem.hosts.hcl", "host \"web1\" {\n  scrolls = [\"blog\", \"shop\"]\n  var_files = [\"secrets.age\"]\n}\n",
+		"blog/main.hcl", "name = \"blog\"\nfile \"/etc/blog\" { content = \"a\" }\n", "shop/main.hcl", "name = \"shop\"\nvariable \"token\" { sensitive = true }\n")
+	harness.Says(t, o.apply(1, "web1", "--name", "shop").Stderr, "secrets.age: it is encrypted, and no key was given")
+	if logins := o.Read("logins"); logins != "" {
+		t.Errorf("golem logged in to %s", logins)
+	}
+	a := o.apply(0, "web1", "--name", "blog")
+	harness.Says(t, a.Stdout+a.Stderr, "secrets.age is skipped")
+	o.has("web1", "etc/blog", "a")
+}
+
 func TestTheCommandsThatAHostSuggestsHaveOn(t *testing.T) {
 	t.Parallel()
 	o := threeTrees(t)
