@@ -71,7 +71,10 @@ var examples = []struct {
 	{"golem hosts", []string{"golem hosts", "golem hosts --vars '@web,!web2'"}},
 	{"golem vars", []string{"golem vars edit secrets.auto.vars.hcl", "golem vars rekey"}},
 	{"golem vars edit", []string{"golem vars edit --identity key.txt secrets.auto.vars.hcl"}},
-	{"golem vars rekey", []string{"golem vars rekey --identity key.txt    # after a change of recipients.txt"}},
+	{"golem vars show", []string{"golem vars show secrets.auto.vars.hcl"}},
+	{"golem vars set", []string{"head -c 24 /dev/urandom | base64 | golem vars set secrets.auto.vars.hcl token"}},
+	{"golem vars merge", []string{"git config merge.golem.driver 'golem vars merge %O %A %B'"}},
+	{"golem vars rekey", []string{"golem vars rekey --identity key.txt    # after a change of recipients.txt", "golem vars rekey --check               # in CI; it needs no key"}},
 	{"golem notify", []string{"golem --on web1 --sudo notify"}},
 	{"golem recover", []string{
 		"golem recover",

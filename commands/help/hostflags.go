@@ -14,7 +14,7 @@ var hostFlags = []string{"on", "inventory", "sudo", "parallel"}
 func supportedHostFlags() map[string][]string {
 	return map[string][]string{
 		"golem add": nil, "golem fmt": nil, "golem explain": nil, "golem schema": nil, "golem report": nil, "golem completion": nil, "golem version": nil,
-		"golem vars": nil, "golem vars edit": nil, "golem vars rekey": nil,
+		"golem vars": nil, "golem vars edit": nil, "golem vars show": nil, "golem vars set": nil, "golem vars merge": nil, "golem vars rekey": nil,
 		"golem hosts":    {"on", "inventory"},
 		"golem lsp":      {"inventory"},
 		"golem test":     {"inventory"},

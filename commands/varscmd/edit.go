@@ -52,9 +52,6 @@ func (opts *options) edit(ctx context.Context, env *command.Env) error {
 
 // prepareEdit finds every obstacle that can be known before the user has typed anything.
 func (opts *options) prepareEdit(env *command.Env) (*edit, error) {
-	if env.Args.First() == "" {
-		return nil, env.Usagef("the file's name is empty; perhaps a variable in it is not set")
-	}
 	keys, err := opts.readKeys(env)
 	if err != nil {
 		return nil, err
@@ -123,6 +120,11 @@ func (e *edit) save() error {
 	return e.ui.WarnIfPrintFailed(e.ui.PrintSentence(describeSaved(f, e.recipients)))
 }
 
+// varsCommand returns the shell line for a subcommand of golem vars.
+func varsCommand(args ...string) string {
+	return host.CommandText(append([]string{"golem", "vars"}, args...))
+}
+
 func describeSaved(f *varFile, r *agefile.Recipients) string {
 	return fmt.Sprintf("Encrypted %s for %s in %s.", f.name, plan.Count(r.Len(), "recipient", "recipients"), r.Path)
 }
@@ -145,11 +147,11 @@ func (e *edit) keepDraft(cause error) error {
 			continue
 		}
 		draft = load.ShortPath(draft)
-		move, editDraft := host.CommandText([]string{"mv", draft, load.ShortPath(f.path)}), host.CommandText([]string{"golem", "vars", "edit", draft})
+		move, editDraft := host.CommandText([]string{"mv", draft, load.ShortPath(f.path)}), varsCommand("edit", draft)
 		hint := "to go on: " + editDraft + " && " + move
 		switch {
 		case errors.Is(cause, errChangedMeanwhile):
-			hint = "copy your changes from there, and delete it; this shows them: age -d -i KEY " + host.CommandText([]string{draft})
+			hint = "copy your changes from there, and delete it; this shows them: " + varsCommand("show", draft)
 		case dir == e.work.memoryDir:
 			hint = "a reboot deletes that file; once the disk takes it: " + move
 		}

@@ -37,6 +37,15 @@ func readVarFile(name string) (*varFile, error) {
 	return f, nil
 }
 
+// readExistingFile is like readVarFile, but the file must exist.
+func readExistingFile(name string) (*varFile, error) {
+	f, err := readVarFile(name)
+	if err == nil && f.info == nil {
+		return nil, phrases.WithHint("read variables "+name+": there is no such file", "check the path")
+	}
+	return f, err
+}
+
 func (f *varFile) read() (err error) {
 	if _, err := os.Lstat(f.name); errors.Is(err, fs.ErrNotExist) {
 		dir, base := filepath.Split(f.name)
@@ -53,7 +62,7 @@ func (f *varFile) read() (err error) {
 	case err != nil:
 		return err
 	case !f.info.Mode().IsRegular():
-		return errors.New("it is not a regular file")
+		return phrases.WithHint("it is not a regular file", "name a file of variables, like secrets.auto.vars.hcl")
 	case f.info.Size() > maxFileSize:
 		return fmt.Errorf("it is larger than %d MiB", maxFileSize>>20)
 	}
@@ -77,13 +86,18 @@ func (f *varFile) isEncrypted() bool { return agefile.IsEncrypted(f.content) }
 
 var errChangedMeanwhile = errors.New("somebody has changed it since golem read it")
 
-// save encrypts text in the file's present format, and replaces the file in one step. The file keeps its mode, ACL and owner.
+// save encrypts text in the file's present format, and replaces the file.
 func (f *varFile) save(text []byte, r *agefile.Recipients) error {
 	content, err := r.Encrypt(text, agefile.IsBinary(f.content))
 	if err != nil {
 		return err
 	}
-	err = host.ReplaceFile(f.path, ".golem-vars-*", func(tmp *os.File) error {
+	return f.replace(content)
+}
+
+// replace gives the file a new content in one step. The file keeps its mode, ACL and owner.
+func (f *varFile) replace(content []byte) error {
+	err := host.ReplaceFile(f.path, ".golem-vars-*", func(tmp *os.File) error {
 		if _, err := tmp.Write(content); err != nil {
 			return errors.Unwrap(err) // without the temporary name
 		}

@@ -30,10 +30,18 @@ func (opts *options) readKeys(env *command.Env) (*keyring, error) {
 	}
 	text, err := os.ReadFile(k.path)
 	if err != nil {
-		return nil, fmt.Errorf("read identity %s: %w", k.path, errors.Unwrap(err))
+		return nil, phrases.WrapWithHint(fmt.Errorf("read identity %s: %w", k.path, errors.Unwrap(err)), "check the path in --identity or GOLEM_IDENTITY")
 	}
 	k.Keys, err = agefile.ParseKeys(k.path, text)
 	return k, err
+}
+
+// textOf returns the clear text of f, which need not be encrypted.
+func (k *keyring) textOf(f *varFile) ([]byte, error) {
+	if !f.isEncrypted() {
+		return f.content, nil
+	}
+	return k.Decrypt(f.name, f.content)
 }
 
 // recipientsOf returns the recipients of f. Without --force, the user must be one of them.

@@ -13,16 +13,16 @@ import (
 
 	"golem/commands/command"
 	"golem/internal/phrases"
-	"golem/reconcilers/host"
 	"golem/scrolls"
 	"golem/scrolls/agefile"
 )
 
 // A rekeying holds the files of one golem vars rekey, which reads all of them before it writes one.
 type rekeying struct {
-	keys   *keyring
-	files  []openedFile
-	others []string // encrypted files that may be anything, like a backup
+	keys    *keyring
+	isCheck bool // --check: files may stay encrypted, so their text may be nil
+	files   []openedFile
+	others  []string // encrypted files that may be anything, like a backup
 }
 
 type openedFile struct {
@@ -32,6 +32,9 @@ type openedFile struct {
 }
 
 func (opts *options) rekey(ctx context.Context, env *command.Env) error {
+	if opts.check && opts.force {
+		return env.Usagef("--check encrypts nothing, so it does not go with --force")
+	}
 	keys, err := opts.readKeys(env)
 	if err != nil {
 		return err
@@ -40,7 +43,7 @@ func (opts *options) rekey(ctx context.Context, env *command.Env) error {
 	if len(paths) == 0 {
 		paths = []string{"."}
 	}
-	r := &rekeying{keys: keys}
+	r := &rekeying{keys: keys, isCheck: opts.check}
 	for _, path := range paths {
 		err = errors.Join(err, r.addPath(ctx, path))
 	}
@@ -52,6 +55,9 @@ func (opts *options) rekey(ctx context.Context, env *command.Env) error {
 	}
 	if len(r.files) == 0 {
 		return phrases.WithHint("rekey "+strings.Join(paths, ", ")+": there is no encrypted file of variables", "golem vars edit FILE creates one")
+	}
+	if r.isCheck {
+		return r.check(env.UI)
 	}
 	for i, f := range r.files {
 		err := f.save(f.text, f.recipients)
@@ -71,7 +77,7 @@ func (opts *options) rekey(ctx context.Context, env *command.Env) error {
 func (r *rekeying) addPath(ctx context.Context, root string) error {
 	st, err := os.Stat(root)
 	if err != nil {
-		return fmt.Errorf("read variables %s: %w", root, errors.Unwrap(err))
+		return phrases.WrapWithHint(fmt.Errorf("read variables %s: %w", root, errors.Unwrap(err)), "check the path")
 	}
 	if !st.IsDir() {
 		return r.addFile(root, true)
@@ -97,6 +103,12 @@ func isNamedLikeVariables(path string) bool {
 	return slices.Contains([]string{".hcl", ".tfvars", ".json"}, filepath.Ext(strings.TrimSuffix(path, ".age")))
 }
 
+// isFromGolem reports whether golem has encrypted f, so that it holds variables.
+func isFromGolem(f *varFile) bool {
+	header, err := agefile.ReadHeader(f.name, f.content)
+	return err == nil && header.ListsRecipients()
+}
+
 // mayBeEncrypted reports whether a file begins like an age file. If it cannot be read, its name decides.
 func mayBeEncrypted(path string) bool {
 	f, err := os.Open(path)
@@ -112,14 +124,21 @@ func mayBeEncrypted(path string) bool {
 func (r *rekeying) addFile(name string, isCertain bool) error {
 	f, err := readVarFile(name)
 	if err == nil && !f.isEncrypted() {
-		return phrases.WithHint("rekey "+name+": it is not encrypted", host.CommandText([]string{"golem", "vars", "edit", name})+" encrypts it")
+		return phrases.WithHint("rekey "+name+": it is not encrypted", varsCommand("edit", name)+" encrypts it")
 	}
 	var text []byte
 	if err == nil {
 		text, err = r.keys.Decrypt(name, f.content)
 	}
+	isLockedInCheck := r.isCheck && agefile.IsLocked(err)
+	if isLockedInCheck && (isCertain || isFromGolem(f)) { // its header is enough for a check
+		err, isCertain = nil, true
+	}
+	needsKey := r.keys.path == "" && !isLockedInCheck
 	switch {
-	case err != nil && (isCertain || r.keys.path == ""):
+	case err != nil && (isCertain || needsKey):
+		return err
+	case f != nil && agefile.CheckMerged(name, f.content) != nil:
 		return err
 	case !isCertain && (err != nil || scrolls.CheckVariableFile(name, text) != nil):
 		r.others = append(r.others, name)
@@ -127,7 +146,11 @@ func (r *rekeying) addFile(name string, isCertain bool) error {
 	case slices.ContainsFunc(r.files, func(other openedFile) bool { return other.path == f.path }):
 		return nil
 	}
-	recipients, err := r.keys.recipientsOf(f)
+	find := r.keys.recipientsOf
+	if r.isCheck {
+		find = findRecipients
+	}
+	recipients, err := find(f)
 	r.files = append(r.files, openedFile{f, text, recipients})
 	return err
 }

@@ -38,11 +38,15 @@ func newVault(t *testing.T) *vault {
 	return v
 }
 
-func (v *vault) sh(script string) string {
-	v.T.Helper()
+func (v *vault) shell(script string) *exec.Cmd {
 	cmd := exec.Command("sh", "-ec", script)
 	cmd.Dir = v.Dir
-	a := v.Finish(cmd)
+	return cmd
+}
+
+func (v *vault) sh(script string) string {
+	v.T.Helper()
+	a := v.Finish(v.shell(script))
 	if a.Code != 0 {
 		v.T.Fatalf("%s: %s", script, a.Stderr)
 	}

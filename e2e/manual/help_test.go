@@ -139,7 +139,7 @@ func TestEveryExampleOfEveryHelpRuns(t *testing.T) {
 					r.write(t, "golem.hosts.hcl", exampleInventory, 0o644)
 				}
 				if strings.HasPrefix(name, "vars") {
-					steady.NeedPrograms(t, "age", "age-keygen")
+					steady.NeedPrograms(t, "age", "age-keygen", "git")
 					line = encryptsVariables + line
 				}
 				if !needsSystemd(line) {
@@ -153,8 +153,8 @@ func TestEveryExampleOfEveryHelpRuns(t *testing.T) {
 	}
 }
 
-// encryptsVariables prepares a key, an editor and an encrypted file for the examples of golem vars.
-const encryptsVariables = `rm -f key.txt; age-keygen -o key.txt 2>/dev/null; age-keygen -y key.txt >recipients.txt
+// encryptsVariables prepares a key, an editor, a repository and an encrypted file for the examples of golem vars.
+const encryptsVariables = `git init -q; rm -f key.txt; age-keygen -o key.txt 2>/dev/null; age-keygen -y key.txt >recipients.txt
 echo 'port = 1' | age -R recipients.txt -o secrets.auto.vars.hcl; export GOLEM_IDENTITY=key.txt VISUAL='sed -i s/1/2/'
 `
 

@@ -177,6 +177,7 @@ func followSecrets(t *testing.T, m *machine.Machine, p *manualPage) {
 	shown := paste(m, p.snippet("apply"))
 	harness.Says(t, m.Read("/etc/app/token"), "change me")
 	paste(m, p.snippet("edit"), "EDITOR=sed -i s/change.me/hunter2000/")
+	p.snippet("git") // the merges of e2e/cli run with these settings
 	paste(m, p.snippet("timer"))
 	harness.Says(t, m.Read("/etc/app/token"), "hunter2000")
 	harness.Says(t, m.Run("runuser", "-u", "nobody", "cat", "/etc/app/token").Stderr, "Permission denied")
