@@ -43,7 +43,7 @@ func Command() *command.Spec {
 			NoHost: true, Run: opts.edit,
 		}, {
 			Name: "show", Usage: "print an encrypted file in clear text", ArgsUsage: "FILE",
-			Description: "Also serves as git's textconv, so that git diff shows the changed variables. --identity names your key.",
+			Description: "Also serves as git's textconv, for a git diff in clear text. It needs your key in --identity or GOLEM_IDENTITY.",
 			CheckArgs:   fileArgs(1, "it needs one file, like secrets.auto.vars.hcl"),
 			NoHost:      true, Run: opts.show,
 		}, {
@@ -63,7 +63,7 @@ func Command() *command.Spec {
 			Name: "rekey", Usage: "encrypt such files again, for today's recipients", ArgsUsage: "[PATH…]",
 			Description: "A PATH is a file, or a directory to search; by default the current one. " +
 				"If one of the files cannot be read, none is changed.\n\n" + recipients,
-			Flags:  append(flags(), command.BoolFlag(&opts.check, "check", "change nothing; exit 3 if a file's recipients are not those of "+recipientsFile)),
+			Flags:  append(flags(), command.BoolFlag(&opts.check, "check", "change nothing, and exit 3 if a file has other recipients")),
 			NoHost: true, Run: opts.rekey,
 		}},
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
+	_ "golem/e2e/steady" // the same draws at every run
 	"golem/scrolls"
 )
 
