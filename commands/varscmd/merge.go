@@ -75,7 +75,7 @@ func (opts *options) prepareMerge(ctx context.Context, env *command.Env) (_ *mer
 			return nil, err
 		}
 	}
-	m.target = findTarget(ctx, m.ours.varFile)
+	m.target = findTarget(ctx, m.ours.varFile, m.theirs.varFile)
 	for i, side := range []string{"base", "ours", "theirs"} {
 		if err := m.open(versions[i], side); err != nil {
 			return nil, errors.Join(err, phrases.WithHint("merge "+m.target.name+": it stays as it is on our side",

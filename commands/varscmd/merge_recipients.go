@@ -11,28 +11,49 @@ import (
 	"golem/scrolls/agefile"
 )
 
-// findTarget returns the file of which ours is git's temporary copy, because that file's directory decides the recipients.
-// It looks for the same content in git's index. Without exactly one such file, it returns the name and path of ours.
-func findTarget(ctx context.Context, ours *varFile) *varFile {
-	itself := &varFile{name: ours.name, path: ours.path}
-	if !strings.HasPrefix(ours.name, ".merge_file_") {
-		return itself
-	}
-	blob, hashErr := exec.CommandContext(ctx, "git", "hash-object", "--no-filters", ours.name).Output()
-	index, listErr := exec.CommandContext(ctx, "git", "ls-files", "--stage", "-z").Output()
-	if hashErr != nil || listErr != nil {
-		return itself
-	}
+// findTarget returns the file of which ours and theirs are git's temporary copies, because that file's directory decides
+// the recipients. Unless git knows exactly one such file, it returns the name and path of ours.
+func findTarget(ctx context.Context, ours, theirs *varFile) *varFile {
 	var names []string
-	for entry := range strings.SplitSeq(string(index), "\x00") { // MODE BLOB STAGE<tab>NAME
-		if about, name, _ := strings.Cut(entry, "\t"); strings.Contains(about, " "+strings.TrimSpace(string(blob))+" ") {
+	if strings.HasPrefix(ours.name, ".merge_file_") {
+		if names = namesInIndex(ctx, ours); len(names) == 0 { // git is merging several common ancestors
+			names = namesInHistory(ctx, theirs)
+		}
+	}
+	slices.Sort(names)
+	if names = slices.Compact(names); len(names) != 1 {
+		return &varFile{name: ours.name, path: ours.path}
+	}
+	return &varFile{name: names[0], path: filepath.Join(filepath.Dir(ours.path), names[0])}
+}
+
+// namesInIndex returns the files in git's index that have the content of f.
+func namesInIndex(ctx context.Context, f *varFile) (names []string) {
+	blob := blobID(ctx, f)
+	for _, entry := range gitRecords(ctx, "ls-files", "--stage", "-z") { // MODE BLOB STAGE<tab>NAME
+		if about, name, _ := strings.Cut(entry, "\t"); strings.Contains(about, " "+blob+" ") {
 			names = append(names, name)
 		}
 	}
-	if names = slices.Compact(names); len(names) != 1 {
-		return itself
+	return names
+}
+
+// namesInHistory returns the files that had the content of f in an ancestor of HEAD.
+func namesInHistory(ctx context.Context, f *varFile) []string {
+	return gitRecords(ctx, "log", "-m", "--format=", "--name-only", "--no-renames", "--no-show-signature", "-z", "--find-object="+blobID(ctx, f))
+}
+
+func blobID(ctx context.Context, f *varFile) string {
+	return strings.TrimSpace(strings.Join(gitRecords(ctx, "hash-object", "--no-filters", f.name), ""))
+}
+
+// gitRecords returns git's output, divided at NUL bytes. It returns nil if git fails.
+func gitRecords(ctx context.Context, args ...string) []string {
+	out, err := exec.CommandContext(ctx, "git", args...).Output()
+	if err != nil {
+		return nil
 	}
-	return &varFile{name: names[0], path: filepath.Join(filepath.Dir(ours.path), names[0])}
+	return strings.FieldsFunc(string(out), func(r rune) bool { return r == 0 })
 }
 
 // A recipientChoice says who reads the result of a merge.

@@ -162,11 +162,12 @@ func TestAMergeThatCannotBeDoneKeepsOurFileAndCanBeRepeated(t *testing.T) {
 func TestGitMergesNewFilesClearFilesAndBranchesWithTwoAncestors(t *testing.T) {
 	t.Parallel()
 	v := newTeam(t)
-	v.run(0, `N=web/new.auto.vars.hcl; echo 'x = 1' >clear.auto.vars.hcl; git add -A; git commit -q -m clear; git tag -f base
+	said := v.run(0, `N=web/new.auto.vars.hcl; echo 'x = 1' >clear.auto.vars.hcl; git add -A; git commit -q -m clear; git tag -f base
 on theirs 'put b their; (F=$N; put b their); echo "z = 3" >>clear.auto.vars.hcl'
 on ours 'put a our; (F=$N; put a our); echo "y = 2" >>clear.auto.vars.hcl'
 git tag first; git merge theirs; git checkout theirs; git merge first; put c their; git commit -qam c
 git checkout ours; put b newer; git commit -qam b; git merge theirs; golem vars rekey --check`)
+	harness.Hides(t, "hint:", said) // git ignores a failed merge of the ancestors
 	v.holds("bob", "repo/web/new.auto.vars.hcl", mergedVars)
 	v.holds("bob", varsFile, "a = \"our secret\"\nb = \"newer secret\"\nc = \"their secret\"\n")
 	harness.Says(t, v.Read("repo/clear.auto.vars.hcl"), "x = 1 y = 2 z = 3")
