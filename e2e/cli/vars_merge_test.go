@@ -170,7 +170,7 @@ git checkout ours; put b newer; git commit -qam b; git merge theirs; golem vars 
 	harness.Hides(t, "hint:", said) // git ignores a failed merge of the ancestors
 	v.holds("bob", "repo/web/new.auto.vars.hcl", mergedVars)
 	v.holds("bob", varsFile, "a = \"our secret\"\nb = \"newer secret\"\nc = \"their secret\"\n")
-	harness.Says(t, v.Read("repo/clear.auto.vars.hcl"), "x = 1 y = 2 z = 3")
+	harness.Says(t, v.sh("sort repo/clear.auto.vars.hcl"), "x = 1 y = 2 z = 3")
 }
 
 func TestAFileWithConflictMarksIsCalledThat(t *testing.T) {

@@ -149,6 +149,7 @@ func TestWithNameOnlyAScrollWithoutSecretsSkipsALockedFile(t *testing.T) {
 		}
 	}
 	harness.Says(t, v.Read("tree/etc/blog"), "hello")
+	v.Env = []string{"GOLEM_IDENTITY=bob"}
 	v.sh("cp shop.age blog/own.auto.vars.hcl")
 	harness.Says(t, v.Want(1, "plan", "--name", "blog").Stderr, "own.auto.vars.hcl: no key in bob opens it")
 	v.sh("rm blog/own.auto.vars.hcl; sed -i 3d shop.age")
