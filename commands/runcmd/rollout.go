@@ -8,24 +8,18 @@ import (
 
 	"golem/commands/command"
 	"golem/commands/fleet"
-	"golem/commands/fleet/rollout"
 	"golem/commands/remote"
 	"golem/scrolls"
 )
 
 // rolloutOptions holds the flags that control how a run spreads over the hosts of --on.
 type rolloutOptions struct {
-	batch       command.Optional[string]
-	maxFailures command.Optional[int]
+	batches     remote.BatchOptions
 	rollbackAll bool
 }
 
 func (opts *rolloutOptions) flags() []cli.Flag {
-	return []cli.Flag{
-		command.OptionalFlag(&opts.batch, "batch", "with --on, apply to `N` hosts, or 25%, at a time"),
-		&cli.IntFlag{Name: "max-failures", Usage: "with --on, stop after more than `N` failed hosts", HideDefault: true, Action: opts.maxFailures.Set},
-		command.BoolFlag(&opts.rollbackAll, "rollback-all", "with --on, roll all hosts back if one fails"),
-	}
+	return append(opts.batches.Flags("apply to"), command.BoolFlag(&opts.rollbackAll, "rollback-all", "with --on, roll all hosts back if one fails"))
 }
 
 // hookOptions holds the flags that control the inventory's before and after hooks. golem plan has them too.
@@ -78,15 +72,9 @@ func (opts *plannerOptions) newFleet(ctx context.Context, env *command.Env, need
 // newRollout returns the fleet for a command that changes the hosts. It checks the flags before any host is contacted.
 func (opts *runOptions) newRollout(ctx context.Context, env *command.Env) (*fleet.Fleet, error) {
 	flags := opts.rollout
-	if flags.maxFailures.Value < 0 {
-		return nil, env.Usagef("--max-failures is how many hosts may fail, 0 or more")
-	}
-	if err := cmp.Or(opts.checkConfirmWithin(env), opts.checkRebootFlags(env)); err != nil {
+	batch, maxFailures, err := flags.batches.Values(env)
+	if err := cmp.Or(err, opts.checkConfirmWithin(env), opts.checkRebootFlags(env)); err != nil {
 		return nil, err
-	}
-	batch, err := rollout.ParseBatch(flags.batch.Value)
-	if err != nil && flags.batch.IsSet {
-		return nil, env.Usagef("%v", err)
 	}
 	need := opts.scrollNeed(env)
 	if opts.planFile != "" {
@@ -103,10 +91,9 @@ func (opts *runOptions) newRollout(ctx context.Context, env *command.Env) (*flee
 		f.Command.Inputs = append(f.Command.Inputs, "--var-file", file)
 	}
 	f.Command.Inputs = append(f.Command.Inputs, env.Args.Slice()...)
-	f.Batch, f.RollbackAll, f.RebootTimeout = batch, flags.rollbackAll, opts.reboot.timeout
-	// With --batch or --rollback-all, --max-failures defaults to 0.
-	if flags.maxFailures.IsSet || batch.IsSet() || flags.rollbackAll {
-		f.MaxFailures = flags.maxFailures.Value
+	f.Batch, f.MaxFailures, f.RollbackAll, f.RebootTimeout = batch, maxFailures, flags.rollbackAll, opts.reboot.timeout
+	if flags.rollbackAll { // --max-failures then defaults to 0
+		f.MaxFailures = max(maxFailures, 0)
 	}
 	return f, nil
 }
