@@ -4,7 +4,7 @@
 // order.go sorts the hosts into stages and batches. rollout.go has the steps of a rollout, and pass.go the loop that both
 // the changes and their undo go through. drain.go orders the hooks around a host's run, and serving.go keeps a fit host of
 // each group in service. migration.go gives a migration to one host first. retry.go decides whether a new commit may repeat an undone change.
-// first_host.go lets one host of each group change first.
+// first_host.go lets one host of each group change first. batches.go uses the same loop for golem exec.
 // sequence.go takes one host through its scrolls, also in a run without --on, and release.go finds the scrolls that a rollback undoes.
 package rollout
 

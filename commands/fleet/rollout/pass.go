@@ -6,10 +6,17 @@ import (
 	"sync"
 )
 
+// passHosts has the methods of Hosts that a pass calls.
+type passHosts[H comparable] interface {
+	Each(ctx context.Context, hosts []H, mayStart func(H) bool, do func(H))
+	WasTried(H) bool
+	IsHalted() bool
+}
+
 // A pass goes through the batches once, to make changes or to undo them.
 type pass[H comparable] struct {
 	order       *Order[H]
-	hosts       Hosts[H]
+	hosts       passHosts[H]
 	isBackward  bool // a host waits for the hosts that need it, and not for those that it needs
 	isBatched   bool
 	maxFailures int
