@@ -22,8 +22,8 @@
 //   - commits.go gives all hosts the same git commits, and migrations.go tells package rollout about their migrations.
 //     restore.go names the hosts that must migrate again after a database's restore.
 //   - status.go implements golem status, and forward.go all other commands.
-//   - exec.go implements golem exec, which starts exec.sh and no remote golem. exec_command.go runs and stops the command on
-//     one host, exec_output.go keeps its output, and show_exec.go prints the results.
+//   - exec.go implements golem exec, which starts exec.sh and no remote golem. exec_command.go runs the command on one host,
+//     exec_stop.go stops it, exec_output.go keeps its output, and show_exec.go prints the results.
 //   - session.go runs the commands of golem test in a container.
 //   - git.go queries git for a scroll's commit, also for local runs. git_export.go writes out an earlier commit.
 //   - drain.go runs the inventory's before and after hooks, and drain_state.go asks the hosts whether they serve.

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"golem/commands/display"
+	"golem/commands/fleet/rollout"
 	"golem/internal/phrases"
 )
 
@@ -17,6 +19,7 @@ import (
 type ExecOptions struct {
 	Args    []string      // one line for sh, or several literal words
 	Timeout time.Duration // for each host; 0 means no limit
+	Input   []byte        // what Exec sends to each host
 }
 
 // waitingInterval is the time between two messages about the hosts that still run, if there is no live view.
@@ -36,17 +39,23 @@ func (f *Fleet) Exec(ctx context.Context, o ExecOptions) (int, error) {
 			f.Screen.PrintMessage("interrupted; stopping the command. Press Ctrl-C again to leave it running.")
 		})
 	})
-	f.forEachParallel(ctx, f.targets, nil, func(t *target) {
+	f.execBatches().Run(ctx, func(h *hostRun) rollout.Status {
+		t := h.first()
 		running.Store(t, true)
 		defer running.Delete(t)
 		r := results[t]
-		c := &remoteCommand{dialer: f.dialer, host: t.Host, ExecOptions: o, stdout: f.showLastLine(t, r.stdout), stderr: f.showLastLine(t, r.stderr)}
+		c := &remoteCommand{
+			dialer: f.dialer, host: t.Host, ExecOptions: o,
+			stdin: bytes.NewReader(o.Input), stdout: f.showLastLine(t, r.stdout), stderr: f.showLastLine(t, r.stderr),
+		}
 		code, err := c.run(ctx)
 		t.hasStarted, t.err = c.hasStarted, r.finish(code, err)
 		t.firstOutcome = &Outcome{} // for the progress view
 		if r.code != exitOK {
 			t.firstOutcome.Code = exitPartial
+			return rollout.Failed
 		}
+		return rollout.Done
 	})
 	endNotice()
 	stopReporting()
@@ -61,12 +70,21 @@ func (f *Fleet) Exec(ctx context.Context, o ExecOptions) (int, error) {
 	return exitOK, nil
 }
 
+// execBatches returns the order of the hosts. Their needs count only under a limit of failures: a mere question goes to all hosts at once.
+func (f *Fleet) execBatches() rollout.Batched[*hostRun] {
+	order := f.order
+	if f.MaxFailures < 0 {
+		order = rollout.NewOrder(f.hosts, func(*hostRun) rollout.Member { return rollout.Member{} }, rollout.Forward)
+	}
+	return rollout.Batched[*hostRun]{Order: order, Size: f.Batch, MaxFailures: f.MaxFailures, EachHost: f.forEachHost}
+}
+
 // ExecRaw runs a command on the only host, with the user's standard streams, and returns the command's exit code.
 func (f *Fleet) ExecRaw(ctx context.Context, o ExecOptions) (int, error) {
 	f.Command.Quiet = true
 	defer f.setUp()()
 	t := f.targets[0]
-	c := &remoteCommand{dialer: f.dialer, host: t.Host, ExecOptions: o, stdin: f.Screen.Stdin, stdout: f.Screen.Out, stderr: f.Screen.Err}
+	c := &remoteCommand{dialer: f.dialer, host: t.Host, ExecOptions: o, stdin: f.Screen.Stdin, stdout: f.Screen.Out, stderr: f.Screen.Err, isRaw: true}
 	code, err := c.run(ctx)
 	if err == nil {
 		return code, nil

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
-	_ "embed" // exec.sh and exec_stop.sh
+	_ "embed" // exec.sh
 	"errors"
 	"fmt"
 	"io"
@@ -18,12 +18,8 @@ import (
 	"golem/reconcilers/host/shell"
 )
 
-var (
-	//go:embed exec.sh
-	execScript string
-	//go:embed exec_stop.sh
-	execStopScript string
-)
+//go:embed exec.sh
+var execScript string
 
 // The lines that exec.sh writes to standard error, before the command and after its exit code 255.
 const (
@@ -31,41 +27,21 @@ const (
 	exit255Marker = lineMarker + "exit 255\n"
 )
 
-const (
-	// minLoginLimit is the time that a login gets even with a shorter --timeout.
-	minLoginLimit = 10 * time.Second
-	// stopTimeout limits the login that stops a command, and endTimeout the wait for the command's end after that.
-	stopTimeout, endTimeout = 20 * time.Second, 5 * time.Second
-)
+// minLoginLimit is the time that a login gets even with a shorter --timeout.
+const minLoginLimit = 10 * time.Second
 
 // A remoteCommand is the command of golem exec on one host.
 type remoteCommand struct {
 	ExecOptions
 	dialer         *dialer
 	host           *Host
-	stdin          io.Reader // nil without --raw
+	stdin          io.Reader
 	stdout, stderr io.Writer
+	isRaw          bool
 
 	id         string // identifies the processes of this login on the host
 	pid        int    // of the shell that runs exec.sh
 	hasStarted bool   // golem has told the host to run the command
-}
-
-// A stoppedError reports that golem ended a command early, or tried to.
-type stoppedError struct {
-	timeout  time.Duration // 0 if the user interrupted golem
-	hasEnded bool
-}
-
-func (e *stoppedError) Error() string {
-	text := "interrupted"
-	if e.timeout > 0 {
-		text = "timed out after " + e.timeout.String()
-	}
-	if e.hasEnded {
-		return text + "; golem stopped the command"
-	}
-	return text + "; golem could not stop the command, so it may still run"
 }
 
 // run returns ssh's exit code, which is the command's unless the connection was lost.
@@ -96,9 +72,9 @@ func (r *remoteCommand) run(ctx context.Context) (int, error) {
 	select {
 	case <-ended:
 	case <-timeUp:
-		return 0, &stoppedError{timeout: r.Timeout, hasEnded: r.stop(ctx, c, ended)}
+		return 0, r.stop(ctx, c, ended, r.Timeout)
 	case <-ctx.Done():
-		return 0, &stoppedError{hasEnded: r.stop(ctx, c, ended)}
+		return 0, r.stop(ctx, c, ended, 0)
 	}
 	code := c.ssh.ProcessState.ExitCode()
 	if c.abortCause() != nil || code < 0 {
@@ -111,12 +87,12 @@ func (r *remoteCommand) run(ctx context.Context) (int, error) {
 func (r *remoteCommand) login(ctx context.Context) (*conn, error) {
 	r.id = rand.Text()
 	marks255 := "mark"
-	if r.stdin != nil {
+	if r.isRaw {
 		marks255 = ""
 	}
 	c := newShell(append(r.host.shellCommand(false), scriptCommand(execScript, r.host.Sudo, escapeForPrintf(r.line()), r.id, marks255)))
 	c.ssh.Stderr = &stderrSplitter{login: c.stderr, command: r.stderr}
-	if r.stdin != nil {
+	if r.isRaw {
 		c.ssh.WaitDelay = 0 // the reader of golem's standard error may be slow
 	} else {
 		c.bufferSize = 8 << 10 // hundreds of hosts may run at once
@@ -137,11 +113,12 @@ func (r *remoteCommand) login(ctx context.Context) (*conn, error) {
 }
 
 // line returns the command as a line for sh.
-func (o ExecOptions) line() string {
-	if len(o.Args) == 1 {
-		return "exec sh -c " + shell.Quote(o.Args[0])
+func (r *remoteCommand) line() string {
+	words := r.Args
+	if len(words) == 1 {
+		words = []string{"sh", "-c", words[0]}
 	}
-	return "exec " + strings.Join(convertEach(o.Args, shell.Quote), " ")
+	return "export GOLEM_HOST=" + shell.Quote(r.host.Name) + "; exec " + strings.Join(convertEach(words, shell.Quote), " ")
 }
 
 // escapeForPrintf escapes, for printf's %b, the characters that sh, fish or csh would not take literally in single quotes.
@@ -149,13 +126,10 @@ func escapeForPrintf(text string) string {
 	return strings.NewReplacer(`'`, `\0047`, `\`, `\0134`, "!", `\0041`, "\n", `\0012`).Replace(text)
 }
 
-// sendInput passes r.stdin to the command, if there is one. A read cannot be cancelled, so it may outlive the command.
+// sendInput passes r.stdin to the command. A read cannot be cancelled, so it may outlive the command.
 func (r *remoteCommand) sendInput(c *conn) {
 	defer c.stdin.Close()
-	if r.stdin == nil {
-		return
-	}
-	chunk := make([]byte, chunkSize)
+	chunk := make([]byte, c.bufferSize)
 	for began := false; ; began = true {
 		n, err := r.stdin.Read(chunk)
 		if began && err != nil && !errors.Is(err, io.EOF) { // a failed first read counts as EOF: nohup makes stdin unreadable
@@ -165,34 +139,6 @@ func (r *remoteCommand) sendInput(c *conn) {
 			return
 		}
 	}
-}
-
-// stop ends the command over a second login, because sshd signals no process when a connection without a terminal
-// closes. It reports whether the command has ended, and returns once ended is closed.
-func (r *remoteCommand) stop(ctx context.Context, c *conn, ended <-chan struct{}) bool {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
-	defer cancel()
-	stopper := newShell(append(r.host.shellCommand(false), scriptCommand(execStopScript, r.host.Sudo, strconv.Itoa(r.pid), r.id)))
-	err := r.dialer.open(ctx, r.host, stopper, func() error {
-		_, err := stopper.awaitScript(&markedLineReader{reader: stopper.reader, bytesLeft: maxLoginOutput}, "stop")
-		return err
-	})
-	if err == nil {
-		r.dialer.progress.setActivity(r.host, "stopping the command")
-		select {
-		case <-stopper.exited:
-		case <-ctx.Done():
-		}
-		stopper.close()
-		select {
-		case <-ended:
-			return true
-		case <-time.After(endTimeout):
-		}
-	}
-	c.abort(context.Canceled)
-	<-ended
-	return false
 }
 
 // A stderrSplitter sends ssh's standard error to login up to stderrMarker, and to command from there on. So a command

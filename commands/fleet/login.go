@@ -49,19 +49,24 @@ func startCommand(sudo bool, state, root string) string {
 
 // scriptCommand returns a command for a login shell that runs the text of a script like start.sh with arguments.
 func scriptCommand(text string, sudo bool, arguments ...string) string {
-	var lines []string
-	for line := range strings.Lines(text) {
-		if line = strings.TrimSpace(line); !strings.HasPrefix(line, "#") {
-			lines = append(lines, line)
-		}
-	}
-	script, args := shell.Quote(strings.Join(lines, " ")), strings.Join(convertEach(arguments, shell.Quote), " ")
+	script, args := shell.Quote(asOneLine(text)), strings.Join(convertEach(arguments, shell.Quote), " ")
 	if !sudo {
 		return "exec sh -c " + script + " golem " + args
 	}
 	asRoot := `[ "$(id -u)" = 0 ] && exec sh -c "$0" golem "$@"; command -v sudo >/dev/null || { echo "` + noSudoMessage + `" >&2; exit 1; }; ` +
 		`exec sudo -H -S -p "` + sudoPrompt + `" sh -c "$0" golem "$@"`
 	return "exec sh -c " + shell.Quote(asRoot) + " " + script + " " + args
+}
+
+// asOneLine joins the lines of a script, without its comments.
+func asOneLine(script string) string {
+	var lines []string
+	for line := range strings.Lines(script) {
+		if line = strings.TrimSpace(line); !strings.HasPrefix(line, "#") {
+			lines = append(lines, line)
+		}
+	}
+	return strings.Join(lines, " ")
 }
 
 // An unreachableError reports that ssh could not connect or log in to a host.

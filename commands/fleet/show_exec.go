@@ -77,6 +77,9 @@ func (f *Fleet) showExec(results map[*target]*execResult) error {
 	if clipped := f.filterTargets(func(t *target) bool { return results[t].isTruncated() }); len(clipped) > 0 {
 		f.Screen.PrintMessage("the middle of a long output is left out; to get all of it, run: golem " + f.hostFlagsFor(clipped[:1]) + " exec --raw …")
 	}
+	for _, sentence := range stopReasons(f.targets) {
+		err = errors.Join(err, style.Say("%s", sentence))
+	}
 	all, failed := plan.Count(len(f.targets), "host", "hosts"), f.filterTargets(func(t *target) bool { return results[t].code != exitOK })
 	if len(failed) > 0 {
 		return errors.Join(err, style.Printf("%s: %d of %s.\n", style.Bad("Not done"), len(failed), all))

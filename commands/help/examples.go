@@ -66,6 +66,7 @@ var examples = []struct {
 	{"golem exec", []string{
 		"golem --on @all exec -- uptime",
 		"golem --on @web --sudo exec -- 'journalctl -u nginx | tail -n 3'",
+		"golem --on @web --sudo exec --batch 1 -- sh -s < fix.sh",
 		"golem --on web1 --sudo exec --raw -- cat /var/log/syslog > syslog",
 	}},
 	{"golem hosts", []string{"golem hosts", "golem hosts --vars '@web,!web2'"}},

@@ -17,7 +17,7 @@ var dailyFlags = map[string][]string{
 	"golem rollback": {"to", "name", "upgrade", "auto-approve", "on", "sudo"},
 	"golem upgrade":  {"security", "auto-approve", "target", "exclude", "reboot", "on", "sudo"},
 	"golem try":      {"name", "user", "live", "hcl", "auto-approve"},
-	"golem exec":     {"on", "sudo", "timeout", "raw"},
+	"golem exec":     {"on", "sudo", "timeout", "batch", "max-failures", "wait-for-input", "raw"},
 }
 
 // flagPurposes groups the other flags. A flag that is in no group appears under "OTHER OPTIONS".

@@ -51,6 +51,28 @@ cp -r /root/.ssh /home/deploy; chown -R deploy /home/deploy; echo 'deploy ALL=(A
 		t.Error("cat gives other bytes")
 	}
 
+	t.Log("each host gets the input, also after sudo's password")
+	a = piped.Must(t, 0, "--on", "web1,bastion.example", "--sudo", "exec", "--", `cmp - /root/data && echo "$GOLEM_HOST"`)
+	harness.Says(t, a.Stdout, "== web1 web1 == bastion.example bastion.example")
+
+	t.Log("a time-out stops the programs that leave the process group")
+	for _, line := range []string{"timeout 7654 sleep 7654", `su - deploy -c "(sleep 7654 &); trap '' TERM; sleep 7654; true"`, "setsid --wait sleep 7654; true"} {
+		a = f.on(3, "web1", "--sudo", "exec", "--timeout", "1s", "--", line+" >/dev/null 2>&1")
+		harness.Says(t, a.Stderr, "golem stopped the command")
+		if isSleeping() {
+			t.Fatalf("%s runs after its time-out", line)
+		}
+	}
+
+	t.Log("a daemon, and a process of another user, may still run")
+	m.Write("/etc/sudoers.d/more", "deploy ALL=(ALL) NOPASSWD: /usr/bin/setsid\n")
+	const writesPid = `sh -c 'echo $$ >/tmp/pid; exec sleep 7654' >/dev/null 2>&1`
+	for _, line := range []string{"env -i setsid --fork " + writesPid + "; sleep 60", "sudo setsid --fork --wait " + writesPid} {
+		a = f.on(3, "web1", "exec", "--timeout", "1s", "--", line)
+		harness.SaysAll(t, a.Stderr, "a part of the command may still run, with pid", strings.TrimSpace(m.Read("/tmp/pid")))
+		m.Sh("kill $(cat /tmp/pid); rm /tmp/pid")
+	}
+
 	t.Log("a time-out stops a command that ignores SIGTERM")
 	a = f.on(3, "web1", "--sudo", "exec", "--timeout", "2s", "--", sleeper)
 	harness.SaysAll(t, a.Stdout+a.Stderr, "== web1 · timed out begun", "web1: timed out after 2s; golem stopped the command")

@@ -91,17 +91,20 @@ func TestExecRefusesBadInputBeforeAnyLogin(t *testing.T) {
 	o := newOffice(t, "web1", "web2")
 	harness.Says(t, harness.Call{}.Must(t, 1, "exec", "--", "true").Stderr, "it needs --on")
 	for args, says := range map[string]string{
-		"exec":                      "it needs a command",
-		"exec -- ":                  "it needs a command",
-		"exec --raw -- true":        "--raw works on one host, and --on names 2",
-		"exec --raw --json -- true": "--raw does not go with --json",
-		"exec --timeout 0s -- true": "--timeout must be more than 0",
-		"exec --timeout 5 -- true":  "write a duration",
-		"exec --parallel 0 -- true": "1 or more",
-		"exec ls -l":                "hint: write -- before the command",
-		"try -- uptime":             "hint: to run a command on all of them: golem --on web1,web2",
-		"console":                   "exec -- COMMAND",
-		"run uptime":                "exec -- COMMAND",
+		"exec":                           "it needs a command",
+		"exec -- ":                       "it needs a command",
+		"exec --raw -- true":             "--raw works on one host, and --on names 2",
+		"exec --raw --json -- true":      "--raw does not go with --json",
+		"exec --timeout 0s -- true":      "--timeout must be more than 0",
+		"exec --timeout 5 -- true":       "write a duration",
+		"exec --parallel 0 -- true":      "1 or more",
+		"exec --batch 0 -- true":         "--batch is how many hosts",
+		"exec --max-failures -1 -- true": "0 or more",
+		"exec --raw --batch 1 -- true":   "it does not go with --batch",
+		"exec ls -l":                     "hint: write -- before the command",
+		"try -- uptime":                  "hint: to run a command on all of them: golem --on web1,web2",
+		"console":                        "exec -- COMMAND",
+		"run uptime":                     "exec -- COMMAND",
 	} {
 		harness.Says(t, o.want(1, "web1,web2", strings.Split(args, " ")...).Stderr, says)
 	}
