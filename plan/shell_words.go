@@ -28,7 +28,7 @@ func shellLineDoubts(s *scrolls.Scroll) (all []Doubt) {
 			argv := shell.Argv(g.Attrs, attrs[i].Name)
 			summary, detail := "Download is piped into a shell", describePipedDownload(argv)
 			if detail == "" {
-				summary, detail = "Shell line has a #! line", describeInterpreterLine(&attrs[i], argv)
+				summary, detail = "Shell line has a #! line", describeInterpreterLine(&attrs[i], g.Attrs)
 			}
 			if detail != "" {
 				d := Doubt{Glyph: about}
@@ -68,11 +68,14 @@ func describePipedDownload(argv []string) string {
 }
 
 // describeInterpreterLine returns the warning for a list that gives sh a text whose #! line names another program, or "".
-func describeInterpreterLine(attr *scrolls.Attr, argv []string) string {
+func describeInterpreterLine(attr *scrolls.Attr, a scrolls.Attrs) string {
+	argv := shell.Argv(a, attr.Name)
 	if givesShAText := len(argv) == 3 && argv[0] == "sh"; !givesShAText {
 		return ""
 	}
-	if obeysLine := attr.OrString && shell.Program(argv) != "sh"; obeysLine {
+	_, isString := a[attr.Name].(string)
+	mayObeyLine := isString || (attr.OrString && !attr.LiteralList)
+	if mayObeyLine && shell.Program(argv) != "sh" {
 		return ""
 	}
 	interpreter := shell.Interpreter(argv[2])

@@ -104,6 +104,8 @@ type Attr struct {
 	Argv bool
 	// OrString lets a list attribute be a string, which the loader leaves a string.
 	OrString bool
+	// LiteralList means that only the string of an OrString attribute obeys a #! line, and not the list ["sh", "-ec", TEXT].
+	LiteralList bool
 	// File marks a string that names a file, relative to its module's directory. The loader replaces it with a FileRef.
 	File bool
 	// URL lets a File attribute be a URL. The loader leaves a string that contains "://" unchanged.

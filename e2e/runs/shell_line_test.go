@@ -19,6 +19,10 @@ func TestAStringIsAShellLine(t *testing.T) {
 		machine.Rule{Name: "TheTwoSpellingsAreOneCommand", Test: testTheTwoSpellingsAreOneCommand},
 		machine.Rule{Name: "SeveralLinesStopAtTheFirstFailure", Test: testSeveralLinesStopAtTheFirstFailure},
 		machine.Rule{Name: "DrawnPathsAndValuesArriveAsOneWord", Test: testDrawnPathsAndValuesArriveAsOneWord},
+		machine.Rule{Name: "ACheckTakesALine", Test: testACheckTakesALine},
+		machine.Rule{Name: "AProcessRunsALineAsTheShellDoes", Test: testAProcessRunsALineAsTheShellDoes},
+		machine.Rule{Name: "TheTwoSpellingsAreOneProcess", Test: testTheTwoSpellingsAreOneProcess},
+		machine.Rule{Name: "AStoppedScriptLeavesNoFile", Test: testAStoppedScriptLeavesNoFile},
 		machine.Rule{Name: "ThePlanWarnsOfShellWordsAndSecrets", Test: testThePlanNamesShellWordsAndSecrets},
 	)
 }

@@ -9,8 +9,9 @@ import (
 var shells = []string{"sh", "ash", "dash", "bash", "ksh", "mksh", "zsh"}
 
 // runFromFile is a script for sh that writes $0 to a file, and runs its arguments with that file. The file has a directory of its
-// own, because Python imports from there first.
-const runFromFile = `dir=$(mktemp -d) || exit; trap 'rm -rf "$dir"' EXIT; printf %s "$0" >"$dir/script" && "$@" "$dir/script"`
+// own, because Python imports from there first. sh runs no trap for EXIT after a SIGTERM, by which systemd stops a process.
+const runFromFile = `dir=$(mktemp -d) || exit; trap 'rm -rf "$dir"' EXIT; trap 'rm -rf "$dir"; trap - TERM; kill $$' TERM; ` +
+	`printf %s "$0" >"$dir/script" && "$@" "$dir/script"`
 
 // Interpreter returns the words of the #! line with which a text begins, or nil.
 func Interpreter(text string) []string {

@@ -39,10 +39,9 @@ var commandAttrs = []string{"run", "undo", "found", "unless", "onlyif"}
 // placeholder stays a string: golem fills in a line as one word, and a list as plain text.
 func normalize(a scrolls.Attrs) {
 	for _, attr := range commandAttrs {
-		line, isLine := a[attr].(string)
-		needsOriginal := attr == "undo" && a["found"] != nil && hasPlaceholder(line)
-		if isLine && !needsOriginal {
-			a[attr] = port.AnyList(shell.Argv(a, attr))
+		needsOriginal := attr == "undo" && a["found"] != nil && hasPlaceholder(port.Str(a, attr))
+		if !needsOriginal {
+			shell.Normalize(a, attr)
 		}
 	}
 }

@@ -138,11 +138,7 @@ var Kind = port.Kind{
 
 // argvAttr declares an attribute that holds a shell line, or a program and its arguments.
 func argvAttr(name, doc string, required bool) scrolls.Attr {
-	return scrolls.Attr{
-		Name: name, Type: cty.List(cty.String), Required: required, Doc: doc, Exposed: scrolls.InArguments,
-		Argv: true, OrString: true, TypeText: shell.TypeText,
-		Hint: `Write a shell line like "make -C /srv/app", or a list like ["make", "-C", "/srv/app"].`,
-	}
+	return shell.Attr(scrolls.Attr{Name: name, Required: required, Doc: doc, Exposed: scrolls.InArguments})
 }
 
 // check validates a command's arguments without looking at the host.

@@ -1,6 +1,9 @@
 package process
 
 import (
+	"path"
+
+	"golem/reconcilers/host/shell"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -14,6 +17,7 @@ type arguments struct {
 	env, limits              map[string]any
 	bundle, settings         map[string]any // nil if unset, or not a map
 	enabled                  bool           // true if unset
+	isLine                   bool           // command is from a shell line
 
 	// These fields distinguish an unset argument from an empty or invalid one.
 	hasDir, hasSchedule, hasRestart, hasState, hasBundle, hasSettings bool
@@ -24,7 +28,7 @@ func argumentsOf(a scrolls.Attrs) arguments {
 	args := arguments{
 		name:      port.Str(a, "name"),
 		user:      port.Str(a, "user"),
-		command:   port.Strings(a, "command"),
+		command:   shell.Argv(a, "command"),
 		restartOn: port.Strings(a, "restart_on"),
 		after:     port.Strings(a, "after"),
 		requires:  port.Strings(a, "requires"),
@@ -38,7 +42,21 @@ func argumentsOf(a scrolls.Attrs) arguments {
 	args.schedule, args.hasSchedule = a["schedule"].(string)
 	args.restart, args.hasRestart = a["restart"].(string)
 	args.state, args.hasState = a["state"].(string)
+	_, args.isLine = a["command"].(string)
 	_, args.hasBundle = a["bundle"]
 	_, args.hasSettings = a["settings"]
 	return args
+}
+
+// program returns the program that the process needs, as the scroll names it.
+func (args arguments) program() string {
+	if args.isLine {
+		return shell.Program(args.command)
+	}
+	return args.command[0]
+}
+
+// runsBundledFile reports whether the program is a file of the bundle. That of a shell line never is.
+func (args arguments) runsBundledFile() bool {
+	return len(args.bundle) > 0 && !args.isLine && !path.IsAbs(args.command[0])
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/host/shell"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/systemd"
 	"golem/scrolls"
@@ -105,7 +106,7 @@ func bundleFiles(g *scrolls.Glyph) map[string]host.Node {
 	args := argumentsOf(g.Attrs)
 	for name, value := range args.bundle {
 		var n host.Node
-		exec := len(args.command) > 0 && path.Clean(args.command[0]) == name
+		exec := len(args.command) > 0 && !args.isLine && path.Clean(args.command[0]) == name
 		switch v := value.(type) {
 		case string:
 			n = host.FileNode([]byte(v))
@@ -183,10 +184,13 @@ func timerText(name, when string) string {
 		"[Timer]\nOnCalendar=%s\nPersistent=true\n\n[Install]\nWantedBy=timers.target\n", systemd.Literal(name), when)
 }
 
-// argv returns the process's command, with the absolute path of a program from the bundle.
+// argv returns the words of ExecStart. A program from the bundle has its absolute path.
 func argv(args arguments) []string {
+	if args.isLine {
+		return shell.Interpreted(args.command)
+	}
 	command := slices.Clone(args.command)
-	if !path.IsAbs(command[0]) && len(args.bundle) > 0 {
+	if args.runsBundledFile() {
 		command[0] = path.Join(bundleDir, args.name, command[0])
 	}
 	return command

@@ -36,6 +36,8 @@ func TestInvalidArgumentsAreRejectedWithoutAHost(t *testing.T) {
 		{scrolls.Attrs{"name": "a b"}, "Not a process's name"},
 		{scrolls.Attrs{"name": "x.service"}, "Not a process's name"},
 		{scrolls.Attrs{"command": []any{}}, "Command is empty"},
+		{scrolls.Attrs{"command": " \n"}, "Command is empty"},
+		{scrolls.Attrs{"command": "#!-bash\ntrue\n"}, "Not a program"},
 		{scrolls.Attrs{"command": []any{"echo hello"}}, "Not a program"},
 		{scrolls.Attrs{"command": []any{"./run.sh"}}, "Not a program"},
 		{scrolls.Attrs{"command": []any{"other.sh"}, "bundle": map[string]any{"run.sh": ""}}, "Program is not in the bundle"},

@@ -11,6 +11,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"golem/internal/pattern"
+	"golem/reconcilers/host/shell"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/triggers"
 	"golem/reconcilers/system/systemd"
@@ -32,12 +33,11 @@ var Kind = port.Kind{
 			"Files that the program wrote beside its bundle stay, and are there again when the glyph comes back.",
 		Attrs: []scrolls.Attr{
 			{Name: "name", Type: cty.String, Doc: "The unit's name without `.service`. Defaults to the label."},
-			{
-				Name: "command", Type: cty.List(cty.String), Exposed: "the unit file", Required: true,
-				Argv: true, Hint: `Write each word on its own: ["./backup.sh", "--all"]. For a shell line, write ["sh", "-c", "…"].`,
-				Doc: "The program and its arguments, each taken literally: no shell, and nothing is expanded. The program is an " +
+			shell.Attr(scrolls.Attr{
+				Name: "command", Exposed: "the unit file", Required: true, LiteralList: true,
+				Doc: "A [shell line](#a-shell-line), or a list of the program and its arguments, each taken literally. The program of a list is an " +
 					"absolute path, a file of the bundle, or, without a bundle, a plain name.",
-			},
+			}),
 			{
 				Name: "bundle", Type: cty.DynamicPseudoType, Exposed: bundleDir, Folder: true, TypeText: "map of file name to content, or a directory",
 				Doc: "Files for the program: a map with their content, or a directory relative to the scroll's directory. golem puts " +
@@ -195,22 +195,23 @@ func checkCommand(args arguments) []scrolls.Problem {
 	}
 	command := args.command
 	if len(command) == 0 || command[0] == "" {
-		return one("Command is empty", "The first word is the program.")
+		return []scrolls.Problem{shell.Empty("command")}
 	}
 	if strings.ContainsRune(strings.Join(command, ""), 0) {
 		return one("Command holds a NUL byte", "No argument can hold one.")
 	}
-	program := command[0]
-	files := args.bundle
+	program := args.program()
 	switch {
 	case path.IsAbs(program):
 		if path.Clean(program) != program {
 			return one("Path is not clean", "%q holds \"..\", \".\" or a double slash.", program)
 		}
-	case len(files) > 0:
-		if files[path.Clean(program)] == nil {
+	case args.runsBundledFile():
+		if args.bundle[path.Clean(program)] == nil {
 			return one("Program is not in the bundle", "%q is no file of the bundle, and not an absolute path.", program)
 		}
+	case args.isLine && !port.ProgramName().MatchString(program):
+		return one("Not a program", "%q in the #! line must be an absolute path, or a program's plain name.", program)
 	case !port.ProgramName().MatchString(program):
 		return one("Not a program", "%q must be an absolute path, or a program's plain name. Words of one command are written apart: [\"%s\"].",
 			program, strings.Join(strings.Fields(program), "\", \""))
@@ -275,10 +276,14 @@ func settingValues(value any) []string {
 }
 
 // canonical returns the arguments that make up the content id. It drops defaults and replaces the bundle's files by
-// their hashes, so that inline content and a directory with the same bytes are equal.
+// their hashes, so that inline content and a directory with the same bytes are equal. So are a shell line and its list.
 func canonical(a scrolls.Attrs) scrolls.Attrs {
 	c := port.Without(a, "restart_on") // triggers are not part of the desired state
-	if len(argumentsOf(a).bundle) > 0 {
+	args := argumentsOf(a)
+	if hasUnitOfItsList := args.isLine && slices.Equal(argv(args), args.command); hasUnitOfItsList {
+		shell.Normalize(c, "command")
+	}
+	if len(args.bundle) > 0 {
 		sums := map[string]any{}
 		for name, node := range bundleFiles(&scrolls.Glyph{Attrs: a}) {
 			sums[name] = map[string]any{"sha256": node.Hash, "mode": fmt.Sprintf("%04o", node.Mode)}

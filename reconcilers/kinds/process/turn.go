@@ -201,13 +201,14 @@ func (t *turn) requireProgram(w *port.World, p *port.Turn) error {
 		return nil
 	}
 	args := argumentsOf(p.Set[0].Attrs)
-	program := argv(args)[0]
+	program := args.program()
 	for name := range args.settings {
 		if providingSetting().MatchString(name) {
 			return nil
 		}
 	}
-	if args.hasSchedule || len(args.requires) > 0 || host.Beneath(program, bundleDir) {
+	isBundled := args.runsBundledFile() || host.Beneath(program, bundleDir)
+	if args.hasSchedule || len(args.requires) > 0 || isBundled {
 		return nil
 	}
 	return programs.Require(w, p, "command", program)

@@ -14,6 +14,7 @@ import (
 
 	"golem/internal/pattern"
 	"golem/reconcilers/host"
+	"golem/reconcilers/host/shell"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/systemd"
 	"golem/scrolls"
@@ -158,22 +159,22 @@ func checkAddress(a scrolls.Attrs) []scrolls.Problem {
 var commandKind = scrolls.Kind{
 	Name: "command", Version: 1, Doc: "A command exits with 0.",
 	Attrs: []scrolls.Attr{
-		{
-			Name: "run", Type: cty.List(cty.String), Required: true, Argv: true,
-			Hint: `Write each word on its own: ["nginx", "-t"]. For a shell line, write ["sh", "-c", "…"].`,
-			Doc:  "The command and its arguments, without a shell.", Sensitive: "Pass a secret in env, as in env = { PASSWORD = var.password }.",
-		},
+		shell.Attr(scrolls.Attr{
+			Name: "run", Required: true, Doc: "A shell line, or a list of the program and its arguments.",
+			Sensitive: "Pass a secret in env, as in env = { PASSWORD = var.password }.",
+		}),
 		port.EnvAttr,
 		timeoutAttr,
 		monitorAttr,
 		descriptionAttr,
 	},
 	Canonical: withoutDescription,
+	Normalize: func(a scrolls.Attrs) { shell.Normalize(a, "run") },
 	Identity:  func(a scrolls.Attrs) []string { return argumentsOf(a).run },
 	Check: func(a scrolls.Attrs) []scrolls.Problem {
 		problems := append(port.CheckDuration(a, "timeout"), port.CheckEnv(a)...)
 		if run := argumentsOf(a).run; len(run) == 0 || run[0] == "" {
-			problems = append(problems, scrolls.Problem{Attr: "run", Summary: "Command is empty", Detail: "The first word is the program."})
+			problems = append(problems, shell.Empty("run"))
 		}
 		return problems
 	},
@@ -324,7 +325,8 @@ func try(ctx context.Context, w *port.World, g *scrolls.Glyph) error {
 		return tryTLS(ctx, w.Host, tlsArgumentsOf(g.Attrs), timeout)
 	case "command":
 		_, err := w.Host.Do(ctx, host.Command{
-			Argv: args.run, Env: port.Environ(g.Attrs), ClipOutput: true, Secret: len(g.Secret) > 0, OwnLocale: true, Timeout: timeout, Description: Description(g),
+			Argv: shell.Interpreted(args.run), Env: port.Environ(g.Attrs), ClipOutput: true, Secret: len(g.Secret) > 0,
+			OwnLocale: true, Timeout: timeout, Description: Description(g),
 		})
 		return err
 	}
