@@ -20,7 +20,7 @@ import (
 
 type execOptions struct {
 	raw, waitsForInput bool
-	batches            remote.BatchOptions
+	batches            command.BatchOptions
 	timeout            command.Optional[time.Duration]
 }
 

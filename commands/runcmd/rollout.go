@@ -14,7 +14,7 @@ import (
 
 // rolloutOptions holds the flags that control how a run spreads over the hosts of --on.
 type rolloutOptions struct {
-	batches     remote.BatchOptions
+	batches     command.BatchOptions
 	rollbackAll bool
 }
 

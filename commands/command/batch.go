@@ -1,22 +1,21 @@
-package remote
+package command
 
 import (
 	"github.com/urfave/cli/v3"
 
-	"golem/commands/command"
 	"golem/commands/fleet/rollout"
 )
 
 // BatchOptions holds --batch and --max-failures.
 type BatchOptions struct {
-	batch       command.Optional[string]
-	maxFailures command.Optional[int]
+	batch       Optional[string]
+	maxFailures Optional[int]
 }
 
 // Flags returns both flags. verb says what happens to a batch's hosts, like "apply to".
 func (opts *BatchOptions) Flags(verb string) []cli.Flag {
 	return []cli.Flag{
-		command.OptionalFlag(&opts.batch, "batch", "with --on, "+verb+" `N` hosts, or 25%, at a time"),
+		OptionalFlag(&opts.batch, "batch", "with --on, "+verb+" `N` hosts, or 25%, at a time"),
 		&cli.IntFlag{Name: "max-failures", Usage: "with --on, stop after more than `N` failed hosts", HideDefault: true, Action: opts.maxFailures.Set},
 	}
 }
@@ -25,7 +24,7 @@ func (opts *BatchOptions) Flags(verb string) []cli.Flag {
 func (opts *BatchOptions) IsSet() bool { return opts.batch.IsSet || opts.maxFailures.IsSet }
 
 // Values returns the Batch and MaxFailures of a fleet.Fleet. With --batch, --max-failures defaults to 0, and otherwise to no limit.
-func (opts *BatchOptions) Values(env *command.Env) (size rollout.BatchSize, maxFailures int, err error) {
+func (opts *BatchOptions) Values(env *Env) (size rollout.BatchSize, maxFailures int, err error) {
 	switch {
 	case !opts.IsSet():
 		return size, -1, nil
