@@ -28,7 +28,7 @@ func runForModule(ctx context.Context, h *host.Host, version string, args []stri
 		return selfcopy.For(args[1], version).Install()
 	case "is-installed":
 		return selfcopy.For(args[1], version).Check()
-	case "admins", "sshd", "firewall":
+	case "admins", "sshd", "firewall", "open-port":
 		return modulecheck.Run(ctx, h, args[0], args[1], args[2:], stdout)
 	case "site":
 		return runForSite(args[1], args[2:])

@@ -15,7 +15,7 @@ import (
 	"strings"
 )
 
-//go:embed admins app auto-updates certificate compose firewall mariadb postgresql pull python-app restic site sshd
+//go:embed admins app auto-updates certificate compose firewall mariadb open-port postgresql pull python-app restic site sshd
 var embeddedModules embed.FS
 
 // linkedFiles lists the targets of each module's symlinks into other modules, because go:embed skips symlinks.
@@ -24,6 +24,7 @@ var linkedFiles = map[string][]string{
 		"python-app/common.hcl", "python-app/paths.sh", "python-app/probe.sh", "python-app/release.sh",
 		"python-app/settings.sh.tftpl", "python-app/start.sh",
 	},
+	"open-port": {"firewall/ports.hcl"},
 }
 
 // searchTermsByModule maps a module's name to the space-separated terms that users may type instead.

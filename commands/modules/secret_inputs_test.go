@@ -39,6 +39,7 @@ var requiredInputs = map[string]map[string]string{
 	"site":        {"domains": `["a.test"]`, "root": `"/srv/www"`, "trusted_proxies": `["127.0.0.1"]`},
 	"compose":     {"project": `"shop"`, "compose": `"services: {}"`},
 	"mariadb":     {"name": `"shop"`},
+	"open-port":   {"name": `"shop"`, "tcp": "[80]"},
 	"postgresql":  {"name": `"shop"`, "server_version": "17"},
 	"pull":        {"repository": `"/srv/git"`},
 	"restic":      {"repository": `"/srv/backup"`, "password": `"another password"`},

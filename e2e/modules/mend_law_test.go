@@ -15,6 +15,11 @@ var moduleSetups = map[string]func(m *machine.Machine) []string{
 	"admins":       func(m *machine.Machine) []string { return []string{newDesk(m).admins("ada")} },
 	"auto-updates": func(*machine.Machine) []string { return nil },
 	"firewall":     func(*machine.Machine) []string { return []string{"tcp = [22, 80]"} },
+	"open-port": func(m *machine.Machine) []string {
+		m.AddModules("firewall")
+		m.Golem(0, "apply", "--auto-approve", declareRole(m, "common", useModule("firewall")))
+		return []string{`name = "web"`, "tcp = [80]"}
+	},
 	"sshd": func(m *machine.Machine) []string {
 		addSudoer(m, "ada")
 		authorize(m, "ada", newDesk(m).key("ada"))

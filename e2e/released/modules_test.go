@@ -29,7 +29,7 @@ var moduleChanges = map[string]struct{ old, new, shows string }{
 }
 
 // notInExample are the modules that the example server does not apply by default. e2e/modules restores the released backups of restic.
-var notInExample = []string{"pull", "app", "mariadb", "restic"}
+var notInExample = []string{"pull", "app", "mariadb", "open-port", "restic"}
 
 // A released golem applies its example server, which has all other modules. Today's golem plans no change there, changes each
 // module, goes on to today's modules, and destroys all.

@@ -55,6 +55,7 @@ func TestGolemKnowsEnterpriseLinux(t *testing.T) {
 			"compose":      {`project = "a"`},
 			"firewall":     nil,
 			"mariadb":      {`name = "a"`},
+			"open-port":    {`name = "a"`, "tcp = [80]"},
 			"postgresql":   {`name = "a"`},
 			"pull":         {code},
 			"python-app":   {`name = "a"`, code, `command = ["a"]`},

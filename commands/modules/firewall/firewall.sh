@@ -1,7 +1,7 @@
 #!/bin/sh
 # Managed by golem. It touches no table but "inet golem".
 #
-#   golem-firewall load            load the table, with sshd's ports
+#   golem-firewall load            load the table, with sshd's ports and those of the module open-port
 #   golem-firewall refresh         the same, if golem-firewall.service is active
 #   golem-firewall unload          remove the table
 #   golem-firewall check           succeed if the table has exactly the rules that were loaded
@@ -11,6 +11,7 @@
 set -eu
 export LC_ALL=C
 rules=/etc/golem-firewall.nft
+opened=/etc/golem-open-port
 loaded=/run/golem-firewall.nft
 list='nft --stateless list table inet golem'
 
@@ -39,12 +40,19 @@ ssh_ports() { ssh_addresses | grep -vE '^(127\.|\[::1\])' | sed -n 's/.*:\([0-9]
 # checksum prints a comment that identifies the table as it is now. It fails without a table.
 checksum() { listing=$($list 2>/dev/null) && echo "# $(printf %s "$listing" | sha256sum)"; }
 
+# opened_rules prints the rules of the module open-port.
+opened_rules() {
+	for file in "$opened"/*.nft; do
+		[ ! -f "$file" ] || grep '^add rule inet golem listed ' "$file" || true
+	done
+}
+
 load() {
 	umask 077
 	exec 9>>"$loaded"
 	flock 9 # sshd's units load the table, too
 	mkdir -p -m 755 /run/sshd # sshd -T needs it
-	elements=$(ssh_ports | sed 's/.*/add element inet golem ssh { & }/')
+	elements=$(ssh_ports | sed 's/.*/add element inet golem ssh { & }/'; opened_rules)
 	printf 'include "%s"\n%s\n' "$rules" "$elements" | nft --file -
 	printf '%s\n' "$(checksum)" "$(cat "$rules")" "$elements" >"$loaded"
 }

@@ -6,24 +6,12 @@ locals {
   bridges        = concat(["docker0", "br-*"], local.podman_bridges)
   guest_bridges  = ["lxcbr*", "lxdbr*", "incusbr*", "virbr*"]
 
-  # One for each protocol, port and source. The source "" is everybody.
-  openings = distinct(flatten([
-    for rule in concat([{ from = tolist([""]), tcp = var.tcp, udp = var.udp }], local.limited) : [
-      for protocol in ["tcp", "udp"] : [
-        for pair in setproduct(rule[protocol], rule.from) : { protocol = protocol, port = pair[0], from = pair[1] }
-      ]
-    ]
-  ]))
   tcp_openings = [for o in local.openings : o if o.protocol == "tcp"]
 
-  ports_by_source = { for o in local.openings : "${coalesce(o.from, "everybody")}: ${o.protocol}" => o.port... }
-  summary = concat(
-    [for source, ports in local.ports_by_source : "open to ${source} ${join(", ", ports)}\n"],
-    [for name in var.trusted_interfaces : "open on ${name}: all ports\n"],
-  )
+  summary = concat(local.port_summary, [for name in var.trusted_interfaces : "open on ${name}: all ports\n"])
 
   rules = templatefile("rules.nft.tftpl", {
-    openings       = local.openings
+    accepts        = local.accepts
     limited_tcp    = distinct([for o in local.tcp_openings : o.port if o.from != ""])
     trusted        = var.trusted_interfaces
     bridges        = local.bridges
@@ -123,7 +111,7 @@ file "drop-in" {
 service "golem-firewall.service" {
   state     = "running"
   enabled   = true
-  reload_on = ["file:${local.file}"]
+  reload_on = ["file:${local.file}", "file:${local.program}"]
 }
 
 # The unit stays active when somebody changes or flushes the table by hand.

@@ -3,14 +3,8 @@ locals {
   wrong_keys = setsubtract(flatten([for rule in var.rules : keys(rule)]), local.rule_keys)
   limited    = [for rule in var.rules : { for key in local.rule_keys : key => try([for word in rule[key] : word], []) }]
 
-  all_ports   = concat(var.tcp, var.udp, flatten([for rule in local.limited : concat(rule.tcp, rule.udp)]))
-  port_bounds = { for port in distinct(local.all_ports) : port => try([for n in compact(regex("^([1-9][0-9]*)(?:-([1-9][0-9]*))?$", port)) : tonumber(n)], [0]) }
-  wrong_ports = [for port, bounds in local.port_bounds : port if bounds[0] == 0 || max(bounds...) > 65535 || bounds[0] != min(bounds...)]
-
-  wrong_sources = [
-    for source in flatten([for rule in local.limited : rule.from]) : source
-    if !can(cidrhost(strcontains(source, "/") ? source : "${source}/32", 0))
-  ]
+  wanted  = concat([{ from = tolist([""]), tcp = var.tcp, udp = var.udp }], local.limited)
+  sources = flatten([for rule in local.limited : rule.from])
 }
 
 variable "tcp" {

@@ -23,13 +23,16 @@ func (s step) matches(argv []string) bool {
 	return isProgram && (s.verbs == nil || slices.Contains(s.verbs, argv[1]))
 }
 
+// FirewallProgram is the script of the module firewall, which the module open-port runs, too.
+const FirewallProgram = "/usr/local/sbin/golem-firewall"
+
 const manageCertificate = "/etc/certificates/*/manage"
 
 var (
 	selfSign = step{manageCertificate, []string{"self-sign"}}
 
 	stepsAfterBoot = []step{
-		{"/usr/local/sbin/golem-firewall", nil},     // even nft --check loads kernel modules
+		{FirewallProgram, nil},                      // even nft --check loads kernel modules
 		{"/usr/local/sbin/golem-end-sessions", nil}, // it would kill the builder's processes
 		{"/usr/local/sbin/golem-restic", nil},       // the builder would become the repository's writer
 		{manageCertificate, []string{"order"}},      // the domains do not lead to the builder

@@ -15,6 +15,7 @@ import (
 
 	"golem/internal/phrases"
 	"golem/reconcilers/host"
+	"golem/reconcilers/kit/modulesteps"
 	"golem/reconcilers/port"
 )
 
@@ -43,8 +44,11 @@ func Missing(program string, err error) *MissingError {
 // NotFound returns a MissingError with the usual message. attr is the argument that names the program, or "".
 func NotFound(attr, program string) *MissingError {
 	e := Missing(program, notFound(attr, program))
-	if len(e.Packages) > 0 {
+	switch {
+	case len(e.Packages) > 0:
 		e.Err = phrases.WrapWithHint(e.Err, e.advice())
+	case program == modulesteps.FirewallProgram:
+		e.Err = phrases.WrapWithHint(e.Err, "this needs the module firewall: put its block above this one, or into an earlier scroll")
 	}
 	return e
 }

@@ -30,17 +30,17 @@ type ruleSet struct {
 }
 
 var (
-	openingRule = pattern.Of(`(?m)^\s*(?:ip6? saddr (\S+) )?meta l4proto (tcp|udp) ct original proto-dst (\d+)(?:-(\d+))? accept`)
+	openingRule = pattern.Of(`(?m)^\s*(?:add rule inet golem listed )?(?:ip6? saddr (\S+) )?meta l4proto (tcp|udp) ct original proto-dst (\d+)(?:-(\d+))? accept`)
 	trustedRule = pattern.Of(`(?m)^\s*iifname "(.*)" accept`)
 )
 
-// parseRules reads the text of rules.nft.tftpl. Without a text, every port is open.
-func parseRules(text string) (rules ruleSet) {
+// parseRules reads the text of rules.nft.tftpl, and the rules that the module open-port adds. Without a text, every port is open.
+func parseRules(text, added string) (rules ruleSet) {
 	if text == "" {
 		return ruleSet{openings: []opening{{"tcp", 1, 65535, ""}, {"udp", 1, 65535, ""}}}
 	}
 	_, chain, _ := strings.Cut(text, "chain listed")
-	for _, match := range openingRule().FindAllStringSubmatch(chain, -1) {
+	for _, match := range openingRule().FindAllStringSubmatch(chain+"\n"+added, -1) {
 		first, _ := strconv.Atoi(match[3]) // the module refuses a number that is no port
 		last, _ := strconv.Atoi(cmp.Or(match[4], match[3]))
 		rules.openings = append(rules.openings, opening{match[2], first, min(last, 65535), match[1]})
@@ -79,7 +79,8 @@ func (r ruleSet) narrows(old ruleSet, p sockets.Port) bool {
 // foreseeFirewall returns a plan's warnings: of the servers that new rules cut off, and of the open ports that ufw closes.
 func foreseeFirewall(h *host.Host, text string) (lines []string) {
 	root := rootfs.Root(h.Root)
-	rules, old, other := parseRules(text), parseRules(root.Read(rulesFile)), ufw.Read(root)
+	added := openPortRules(root)
+	rules, old, other := parseRules(text, added), parseRules(root.Read(rulesFile), added), ufw.Read(root)
 	cutOff := sockets.Listeners(h, func(l sockets.Listener) bool {
 		return !l.IsLoopback() && rules.narrows(old, l.Port) && !isAlwaysOpen(l.Port)
 	})

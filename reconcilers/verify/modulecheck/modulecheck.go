@@ -1,4 +1,4 @@
-// Package modulecheck has the checks of the modules admins, sshd and firewall, which call it through golem for-module.
+// Package modulecheck has the checks of the modules admins, sshd, firewall and open-port, which call it through golem for-module.
 // Each judges the result together with the host's other settings, and changes none of them (ADR 0155).
 package modulecheck
 
@@ -44,6 +44,8 @@ func Run(ctx context.Context, h *host.Host, module, verb string, args []string, 
 		return currentDropIn(h).checkOtherUsers()
 	case command == "firewall foresee" && len(args) == 1:
 		return printLines(stdout, append(foreseeFirewall(h, args[0]), objectToFirewalld(ctx, h)...))
+	case command == "open-port find-firewall":
+		return findFirewall(rootfs.Root(h.Root))
 	}
 	return fmt.Errorf("run a module's command: there is no command %s %s with %d arguments", module, verb, len(args))
 }
