@@ -57,12 +57,12 @@ func addReleasedModules(m *machine.Machine, commit string) {
 	m.Check(harness.Quiet(unpack))
 }
 
-// leavesTheBuilderAlone applies and destroys all modules in a chroot that has the builder's /run, too.
-func leavesTheBuilderAlone(t *testing.T, addModules func(*machine.Machine)) {
+// leavesTheBuilderAlone applies and destroys all modules in a chroot that has the builder's /run, too. more has further blocks.
+func leavesTheBuilderAlone(t *testing.T, more string, addModules func(*machine.Machine)) {
 	image, builder := machine.Chroot(t, machine.WholeTree(t), "/run")
 	writeCode(image)
 	addModules(image)
-	image.Declare(everyModule)
+	image.Declare(everyModule + more)
 	image.Sh("useradd --uid 1500 gone; mkdir -p /run/sshd")
 	builder.Must("systemd-run", "--unit=other", "setpriv", "--reuid=1500", "sleep", "infinity")
 	builder.PrintBuilder() // podman's first call makes some paths
@@ -95,14 +95,15 @@ func leavesTheBuilderAlone(t *testing.T, addModules func(*machine.Machine)) {
 func TestEveryModuleInAChrootLeavesTheBuilderAsItWas(t *testing.T) {
 	t.Parallel()
 	machine.NeedCompose(t)
-	leavesTheBuilderAlone(t, func(m *machine.Machine) { m.AddModules(allModules...) })
+	const openPort = "scroll \"open-port\" {\n  source = \"./modules/open-port\"\n  name = \"blog\"\n  tcp = [8100]\n}\n"
+	leavesTheBuilderAlone(t, openPort, func(m *machine.Machine) { m.AddModules(append([]string{"open-port"}, allModules...)...) })
 }
 
 func TestEveryReleasedModuleInAChrootLeavesTheBuilderAsItWas(t *testing.T) {
 	machine.NeedReleased(t)
 	t.Parallel()
 	machine.NeedCompose(t)
-	leavesTheBuilderAlone(t, func(m *machine.Machine) { addReleasedModules(m, release140) })
+	leavesTheBuilderAlone(t, "", func(m *machine.Machine) { addReleasedModules(m, release140) })
 }
 
 func TestAScrollThatAReleaseAppliedInAChrootGoesOn(t *testing.T) {
