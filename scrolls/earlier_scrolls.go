@@ -58,9 +58,10 @@ func (r *dataReader) loadEarlier(name string) (_ *Scroll, why string) {
 	var before []string
 	for i, path := range paths {
 		if i == own {
+			o.Member, o.Read = nil, nil // so that a later scroll's computed name does not lead back here
 			continue
 		}
-		switch found, err := ReadName(path, o.forName()); {
+		switch found, err := ReadName(path, o); {
 		case err != nil && i < own:
 			return nil, fmt.Sprintf("The earlier scroll %s has a mistake. Correct that first; golem validate shows it.", path)
 		case found == name && i > own:
@@ -75,15 +76,6 @@ func (r *dataReader) loadEarlier(name string) (_ *Scroll, why string) {
 		return nil, fmt.Sprintf("%s has no scroll %q, and none before this one.", r.opts.Member.Name, name)
 	}
 	return nil, fmt.Sprintf("%s has no scroll %q before this one, only %s.%s", r.opts.Member.Name, name, phrases.AndList(before), didYouMean(name, before))
-}
-
-// forName returns the options for reading another scroll's name. Without the list, a computed name leads to no further scroll.
-func (o Options) forName() Options {
-	if o.isForName {
-		o.Member, o.Read = nil, nil
-	}
-	o.isForName = true
-	return o
 }
 
 func (o Options) loadOnce(path string) (_ *Scroll, why string) {

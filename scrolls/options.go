@@ -66,7 +66,6 @@ type Options struct {
 
 	limits          loadLimits // zero means defaultLimits
 	earlier         earlierScrolls
-	isForName       bool // the load only serves to tell the scroll's name
 	ignoresDefaults bool // data that cannot be read is unknown, even with a default
 	hadName         bool // ReadName has cleared Name
 }

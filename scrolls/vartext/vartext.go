@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
+	"golem/internal/hcltext"
 	"golem/scrolls"
 )
 
@@ -130,7 +131,7 @@ func (t *Text) find(name string) variable {
 // Set gives the named variable a literal text, and reports whether that is a change. A new variable goes to the end.
 // The text must be scrolls.Spellable.
 func (t *Text) Set(name, text string) (isChanged bool) {
-	head, literal := name+" = ", scrolls.Quote(text)
+	head, literal := name+" = ", hcltext.Quote(text)
 	if t.IsJSON {
 		head, literal = quoteJSON(name)+": ", quoteJSON(text)
 	}
