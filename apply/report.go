@@ -435,6 +435,9 @@ func (r *Report) firstFailure() error {
 
 // Ran reports whether the run began to execute its plan.
 func (r *Report) Ran() bool {
+	if r.isCommitted && r.Plan != nil && len(r.Plan.HandOvers) > 0 { // a scroll that has given all its keys away has no leaf
+		return true
+	}
 	return !r.wroteNothing && slices.ContainsFunc(r.Leaves, func(l *LeafReport) bool {
 		return l.hasEnded || l.Attempts > 0 || len(l.Failures) > 0
 	})

@@ -9,6 +9,7 @@ import (
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/due"
 	"golem/reconcilers/port/triggers"
+	"golem/reconcilers/system/systemd"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -83,6 +84,18 @@ func (pl *planner) laterScrollFor(t Trigger) string {
 	return ""
 }
 
+// startsLater reports whether a resource is a failed unit whose trigger a later scroll sets off. That scroll may have the
+// correction, and its trigger starts the unit.
+func (pl *planner) startsLater(res *resource) bool {
+	if len(pl.plan.others) == 0 || res.sort != port.UnitSort {
+		return false
+	}
+	u := systemd.Cached(pl.World, res.name)
+	return u != nil && u.Active == "failed" && slices.ContainsFunc(pl.plan.Triggers, func(t Trigger) bool {
+		return t.Scroll == "" && t.Resource == res.name && pl.laterScrollFor(t) != ""
+	})
+}
+
 // shareQueue takes over the triggers that other scrolls have left pending, and leaves triggers to later scrolls.
 func (pl *planner) shareQueue() {
 	p := pl.plan
@@ -99,6 +112,9 @@ func (pl *planner) shareQueue() {
 		later := pl.laterScrollFor(t)
 		if later != "" {
 			p.Triggers[i].Left = true
+		} else if isOthersUnit := t.Scroll != "" && t.Sort == port.UnitSort; isOthersUnit && pl.World.Host.Systemd() {
+			_, err := systemd.Find(pl.Context, pl.World, t.Resource) // so that the plan knows whether the unit runs
+			pl.problems.addUncounted(err)
 		}
 		if at := cmp.Or(later, t.Scroll); at != "" && p.Triggers[i].Left {
 			pl.World.Notes = append(pl.World.Notes, fmt.Sprintf("The %s of %s waits for the scroll %s, in this run.", t.Action, t.Glyph.Key, at))

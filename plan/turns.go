@@ -105,7 +105,7 @@ func (pl *planner) planResourceTurns(w *port.World, res *resource) (port.Request
 	isDeferred := false // planning a shared key failed in an earlier leaf, so a later leaf must retry it
 	for _, task := range res.tasks {
 		common := port.Request{
-			Lineage: pl.Lineage, Leaf: pl.plan.Leaves[task.leafIndex].Path, Sort: res.sort, Resource: res.name, Order: order, NoObserve: pl.NoObserve,
+			Lineage: pl.Lineage, Leaf: pl.plan.Leaves[task.leafIndex].Path, Sort: res.sort, Resource: res.name, Order: order, NoObserve: pl.NoObserve || pl.startsLater(res),
 			Shares: len(res.tasks) > 1 || task.undoFirst != nil || len(task.shares) > 0,
 		}
 		set := task.mergedSet(func(s *Share) bool { return s.needsReconcile() || (isDeferred && s.Declares()) })

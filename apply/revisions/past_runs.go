@@ -40,6 +40,11 @@ func (past *PastRuns) NewestRevision(lineage string) (number int) {
 	return number
 }
 
+// HasLeaver reports whether a scroll was undone because it left the host's list. A rollback then has to look at all scrolls.
+func (past *PastRuns) HasLeaver() bool {
+	return slices.ContainsFunc(past.Newest, func(run PastRun) bool { return run.HasLeft })
+}
+
 // A PastRun is a run that made a revision, or will when it is recovered.
 type PastRun struct {
 	Lineage  string       `json:"Lineage"`

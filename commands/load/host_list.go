@@ -84,11 +84,14 @@ func (l *Loader) LoadListed(ctx context.Context, leaver string) (scroll *scrolls
 	return scroll, cmp.Or(err, l.SecretKeyErr())
 }
 
+// IsInInventoryDir reports whether the current directory has the inventory that was read, and no scroll.
+func (l *Loader) IsInInventoryDir() bool { return l.Inventory != nil && l.isInventoryDir(".") }
+
 // List returns the list that OpenList has prepared, or nil.
 func (l *Loader) List() *hostlist.List { return l.list }
 
-// strayNotes names the scrolls that stay on this host, although its list lacks them.
-func (l *Loader) strayNotes() (notes []string) {
+// StrayNotes names the scrolls that stay on this host, although its list lacks them.
+func (l *Loader) StrayNotes() (notes []string) {
 	for _, s := range l.list.Strays() {
 		notes = append(notes, "Note: "+s.Text(""))
 	}

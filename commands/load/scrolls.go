@@ -153,7 +153,7 @@ func (l *Loader) LocalNotes() []string {
 		return nil
 	}
 	notes := fleet.InventoryNotes(l.Inventory, []*fleet.Host{{Name: m.Name, InventoryEntry: m}}, l.isInventoryDir(cmp.Or(cmp.Or(l.Paths...), ".")))
-	return append(notes, l.strayNotes()...)
+	return append(notes, l.StrayNotes()...)
 }
 
 // isInventoryDir reports whether path is the inventory's directory, and holds no scroll.

@@ -23,6 +23,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"golem/commands/command"
+	"golem/commands/load"
 	"golem/plan"
 	"golem/reconcilers/port"
 )
@@ -107,10 +108,24 @@ func (opts *runOptions) runApply(ctx context.Context, env *command.Env) error {
 		r.noteLocalApply(err)
 		return err
 	case several == nil:
-		return r.applyAndAdvise(ctx)
+		err := r.applyAndAdvise(ctx)
+		if hasShownPlan := r.report == nil || r.report.Plan == nil || !r.report.Plan.Empty(); !hasShownPlan {
+			printStrays(env, r.planner.loader)
+		}
+		return err
 	}
 	defer end()
 	return opts.applySeveral(ctx, several)
+}
+
+// printStrays names the scrolls that stay on this host although its list lacks them, if no plan has done so.
+func printStrays(env *command.Env, loader *load.Loader) {
+	if env.UI.Quiet || env.UI.JSON {
+		return
+	}
+	for _, note := range loader.StrayNotes() {
+		_ = env.UI.WarnIfPrintFailed(env.UI.Printer().Say("%s", plan.Printable(note)))
+	}
 }
 
 // findSeveral returns the run for several scrolls of the inventory or of the plan file, or nil. Call end after that run.
@@ -154,7 +169,7 @@ func (r *runner) apply(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := r.checkLostEntry(g.desiredScroll()); err != nil {
+	if err := cmp.Or(r.planner.loader.List().Mistake(), r.checkLostEntry(g.desiredScroll())); err != nil {
 		return err
 	}
 	if r.shared, err = findInherited(r.env, g); err != nil {

@@ -7,12 +7,14 @@ import (
 	"slices"
 
 	"golem/apply"
+	"golem/apply/revisions"
 	"golem/commands/command"
 	"golem/commands/fleet"
 	"golem/commands/fleet/hostlist"
 	"golem/commands/fleet/rollout"
 	"golem/commands/load"
 	"golem/internal/phrases"
+	"golem/state"
 )
 
 // This file takes a command without --on through this host's several scrolls (ADR 0236). A rollout.Sequence decides, and each
@@ -83,14 +85,13 @@ func findSeveral(ctx context.Context, pl *planner) (*severalRun, error) {
 	if err := run.addLeavers(ctx, pl.opts, listed); err != nil {
 		return nil, err
 	}
-	if len(listed) == 0 && len(run.steps) > 0 { // the host has only its one "scroll" left
-		path, _, err := pl.loader.LocalScroll(ctx)
-		if listed = []fleet.Scroll{{Path: path}}; err != nil {
-			return nil, err
-		}
-	}
-	if len(listed)+len(run.steps) < 2 {
+	hasLeaver := len(run.steps) > 0 || (len(listed) < 2 && pl.mayRollBackLeaver())
+	if len(listed) < 2 && !hasLeaver {
 		return nil, nil
+	}
+	if len(listed) == 0 { // the host has only its one "scroll" left
+		path, _, _ := pl.loader.LocalScroll(ctx) // the step meets any error again
+		listed = []fleet.Scroll{{Path: path}}
 	}
 	if pl.opts.choice() != nil && !pl.opts.rollback {
 		return nil, load.SeveralScrollsError("a run with --target or --exclude", "this host", listed)
@@ -99,6 +100,15 @@ func findSeveral(ctx context.Context, pl *planner) (*severalRun, error) {
 		run.steps = append(run.steps, &step{Scroll: s})
 	}
 	return run, pl.loader.BufferPipes()
+}
+
+// mayRollBackLeaver reports whether the command is a rollback in an inventory's directory, on a host that a scroll has left.
+func (pl *planner) mayRollBackLeaver() bool {
+	if !pl.opts.rollback || pl.env.Args.Present() || !pl.loader.IsInInventoryDir() {
+		return false
+	}
+	past, err := command.QueryJournal(pl.env, func(journal *state.Reader) (*revisions.PastRuns, error) { return revisions.ReadPastRuns(journal, "") })
+	return err == nil && past.HasLeaver() // the rollback reports a journal that cannot be read
 }
 
 // addLeavers adds a step for each scroll that has left the host's list.

@@ -78,7 +78,9 @@ func (run *severalRun) changeHost(ctx context.Context, opts *runOptions) error {
 			return err
 		}
 	}
-	sequence.Apply(ctx)
+	if sequence.Apply(ctx); opts.isUnattended() {
+		printStrays(env, run.loader)
+	}
 	if isWhole := run.warnOfSkipped(); !isWhole && run.result() == nil {
 		return cmp.Or[error](ctx.Err(), command.ExitPartial)
 	}

@@ -89,10 +89,10 @@ func (opts *statusOptions) run(ctx context.Context, env *command.Env) error {
 	h.Time = status.NormalizeTime(command.Now())
 	h.DeriveProblems()
 	status.MarkRollbacks([]*status.Host{h})
+	if err == nil && env.Global.Name == "" {
+		markListed(ctx, env, h, expected != "")
+	}
 	if expected != "" {
-		if err == nil && env.Global.Name == "" {
-			markListed(ctx, env, h)
-		}
 		h.Expect(expected, func(older, newer string) bool { return fleet.IsAncestor(ctx, ".", older, newer) })
 	}
 	if env.Job != nil {
@@ -119,24 +119,25 @@ func (opts *statusOptions) run(ctx context.Context, env *command.Env) error {
 	return err
 }
 
-// markListed marks the scrolls that the inventory in the current directory lists for this host, and adds a problem for each one
-// that the host lacks.
-func markListed(ctx context.Context, env *command.Env, h *status.Host) {
+// markListed marks the scrolls that the inventory in the current directory lists for this host, and names the others.
+// With wantsAll, it adds a problem for each one that the host lacks.
+func markListed(ctx context.Context, env *command.Env, h *status.Host, wantsAll bool) {
 	listed, err := load.New(env).LocalScrolls(ctx)
-	if err != nil {
+	if err != nil && wantsAll {
 		h.AddProblem(status.Note, "", "golem cannot tell which scrolls the host should have: "+env.UI.OneLine(err.Error()), "golem validate")
 	}
 	for _, s := range listed {
 		switch at := slices.IndexFunc(h.Scrolls, func(applied status.Scroll) bool { return applied.Name == s.Name }); {
 		case at >= 0:
 			h.Scrolls[at].IsAssigned = true
+		case !wantsAll:
 		case s.Name == "":
 			h.AddUnknownScroll(s.Path)
 		default:
 			h.AddMissingScroll(s.Path)
 		}
 	}
-	if knowsAll := !slices.ContainsFunc(listed, func(s fleet.Scroll) bool { return s.Name == "" }); len(listed) > 0 && knowsAll && env.Global.Name == "" {
+	if knowsAll := !slices.ContainsFunc(listed, func(s fleet.Scroll) bool { return s.Name == "" }); len(listed) > 0 && knowsAll {
 		h.NameStrays(true)
 	}
 }

@@ -28,13 +28,15 @@ func TestTheExampleFleetPassesWithoutAKey(t *testing.T) {
 	harness.SaysAll(t, w.exits(0, "golem test"), "Passed: web as web1", "Passed: db as db1", "Passed: jump and lb as lb1", "without a network, as 10.0.0.21")
 }
 
-func TestTheExampleFleetHasTodaysModule(t *testing.T) {
-	files, err := os.ReadDir(machine.ModulesDir + "/postgresql")
-	harness.NoError(t, err)
-	for _, file := range files {
-		copied := filepath.Join("../../examples/fleet/modules/postgresql", file.Name())
-		if file.Name() != "README.md" && harness.ReadPage(t, copied) != harness.ReadPage(t, filepath.Join(machine.ModulesDir, "postgresql", file.Name())) {
-			t.Errorf("%s is old; run golem add --update in examples/fleet", copied)
+func TestTheExampleFleetHasTodaysModules(t *testing.T) {
+	for _, module := range []string{"postgresql", "firewall", "open-port"} {
+		files, err := os.ReadDir(filepath.Join(machine.ModulesDir, module))
+		harness.NoError(t, err)
+		for _, file := range files {
+			copied := filepath.Join("../../examples/fleet/modules", module, file.Name())
+			if file.Name() != "README.md" && harness.ReadPage(t, copied) != harness.ReadPage(t, filepath.Join(machine.ModulesDir, module, file.Name())) {
+				t.Errorf("%s is old; run golem add --update in examples/fleet", copied)
+			}
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"golem/internal/hcltext"
 	"golem/plan"
 	"golem/scrolls"
 )
@@ -44,6 +45,7 @@ type List struct {
 	isLoaded bool
 	loadedAt time.Time // when the loads of the unused scrolls began, or zero
 	conflict error
+	mistake  error // of the first scroll in the run that does not load
 }
 
 // An entry is one scroll of a List.
@@ -122,8 +124,8 @@ func (l *List) LoadLeaver(name string, o scrolls.Options) (*scrolls.Scroll, erro
 	if err := cmp.Or(l.loadAll(o), l.conflict); err != nil {
 		return nil, err
 	}
-	s, err := scrolls.LoadText("", scrolls.Options{
-		Kinds: o.Kinds, Name: name, Facts: o.Facts, HostPolicy: o.HostPolicy, HostDisk: o.HostDisk, Interrupt: o.Interrupt,
+	s, err := scrolls.LoadText("name = "+hcltext.Quote(name), scrolls.Options{
+		Kinds: o.Kinds, Facts: o.Facts, HostPolicy: o.HostPolicy, HostDisk: o.HostDisk, Interrupt: o.Interrupt,
 	})
 	if err != nil {
 		return nil, err
@@ -136,6 +138,14 @@ func (l *List) LoadLeaver(name string, o scrolls.Options) (*scrolls.Scroll, erro
 	s.Dir, s.Entry, s.List = s.Source, l.Member.Name, l.outlines()
 	s.List.Listing = &listing
 	return s, nil
+}
+
+// Mistake returns the error of the first scroll in the run that loads neither with the host nor without. l may be nil.
+func (l *List) Mistake() error {
+	if l == nil {
+		return nil
+	}
+	return l.mistake
 }
 
 // NoteChange tells the List that a run may have changed the host, so that each scroll must be loaded anew. l may be nil.
@@ -182,7 +192,9 @@ func (l *List) loadAll(o scrolls.Options) error {
 		if s != nil {
 			loaded, isInRun[s] = append(loaded, s), isSelected
 		}
-		e.outline.IsInRun = isSelected
+		if e.outline.IsInRun = isSelected; isSelected {
+			l.mistake = cmp.Or(l.mistake, err)
+		}
 	}
 	if found := scrolls.Conflicts(o.Kinds, loaded, func(s *scrolls.Scroll) bool { return isInRun[s] }); found != nil {
 		l.conflict = ConflictError{found}

@@ -50,7 +50,9 @@ func ReadHeld(journal *state.Reader, listed []string) (all []Held, _ error) {
 
 func purgingKeys(snap *state.Snapshot, lineage string) (keys []scrolls.Key) {
 	for _, a := range snap.Applied {
-		if purge := a.Glyph.Attrs["purge"]; a.Lineage == lineage && !a.Glyph.HasForeignShare() && (purge == true || purge == "true") {
+		purge := a.Glyph.Attrs["purge"]
+		deletesData := (purge == true || purge == "true") && !port.Absent(a.Glyph.Attrs)
+		if a.Lineage == lineage && deletesData && !a.Glyph.HasForeignShare() {
 			keys = append(keys, a.Key)
 		}
 	}

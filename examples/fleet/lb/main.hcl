@@ -11,6 +11,21 @@ scroll "base" {
   source = "../modules/base"
 }
 
+data "scroll" "jump" {}
+
+scroll "web-port" {
+  source = "../modules/open-port"
+  name   = "web"
+  tcp    = [80]
+}
+
+scroll "stats-port" {
+  source = "../modules/open-port"
+  name   = "stats"
+  tcp    = [8404]
+  from   = data.scroll.jump.outputs.admin_networks
+}
+
 scroll "haproxy" {
   apt "haproxy" {
     purge = true
@@ -34,6 +49,10 @@ scroll "haproxy" {
         timeout server 30s
         timeout check 5s
         option redispatch 1
+
+      listen stats
+        bind :8404
+        stats uri /
 
       listen web
         bind :80
