@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -82,7 +83,9 @@ func writesOnlyFiles(steps []*state.Step) bool {
 // the journal.
 func (x *executor) undoUnproven(change *plan.Unproven, failure error) (*leafUndo, error) {
 	steps := change.Steps
-	err := x.writer.commit(func(tx *state.Tx) error { return markUndoPending(tx, steps) })
+	err := x.writer.commit(func(tx *state.Tx) error {
+		return errors.Join(markUndoPending(tx, steps), change.JournalUndone(tx, true))
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -118,7 +121,9 @@ func (x *executor) redoUnproven(ctx context.Context, change *plan.Unproven, undo
 	if err := x.flushReconcilers(ctx, change.Leaf); err != nil {
 		x.failFinishedLeaf(change.Leaf, err)
 	}
-	return x.writer.commit(func(tx *state.Tx) error { return journalDone(tx, change.Steps) })
+	return x.writer.commit(func(tx *state.Tx) error {
+		return errors.Join(journalDone(tx, change.Steps), change.JournalUndone(tx, false))
+	})
 }
 
 // turnToRepeat returns a turn that makes an undone step's change again. The step's own run had the approval for that change.

@@ -18,6 +18,17 @@ type Unproven struct {
 	Scroll   string        // the other scroll of the host that has made the change, or ""
 	Revision int           // 0 if the run awaits its recovery
 	Steps    []*state.Step // all of the leaf's steps in that run, oldest first
+
+	run      int64
+	original []int64 // the ids of Steps in that run; set only with Scroll
+}
+
+// JournalUndone tells the revision of another scroll whether its change is undone.
+func (u *Unproven) JournalUndone(tx *state.Tx, isUndone bool) error {
+	if u.Scroll == "" {
+		return nil
+	}
+	return tx.SetUndone(u.run, u.original, isUndone)
 }
 
 // ChangesMoreThanPaths reports whether a step has changed a resource that is no path.
@@ -74,6 +85,9 @@ func (pl *planner) newUnproven(s *state.Step, steps []*state.Step) *Unproven {
 	change := &Unproven{Leaf: pl.presentLeafOf(s), Revision: pl.snap.RevisionOfRun[s.Run], Steps: steps}
 	if s.Lineage != pl.Lineage {
 		change.Scroll, change.Leaf = s.Lineage, s.Lineage+strings.TrimSuffix("/"+s.Leaf, "/"+s.Lineage)
+		for _, step := range steps {
+			change.run, change.original = step.Run, append(change.original, step.ID)
+		}
 	}
 	return change
 }

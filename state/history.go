@@ -97,6 +97,9 @@ func (s *store) Revision(lineage string, number int) (*Revision, error) {
 		if err == nil && rev != nil {
 			rev.Declared, err = s.readDeclared(c, rev.ID)
 		}
+		if err == nil && rev != nil {
+			err = dropUndone(c, rev)
+		}
 		return rev, err
 	})
 	if err == nil && rev == nil {

@@ -64,6 +64,7 @@ func (r LineageRow) Of(lineage string) Row { return Row{lineageRowPrefixes[r] + 
 const (
 	prunedRowPrefix  = "pruned:"           // run id: the number of the run's pruned revision
 	originRowPrefix  = "origin:"           // run id: the run's storedOrigin
+	undoneRowPrefix  = "undone:"           // run id: the ids of its steps that another scroll's run has undone
 	outputRowPrefix  = "output:"           // run id, a colon and a serial number: an Output
 	undoRowPrefix    = "undo:"             // step id: the progress of an unfinished undo
 	orderRowPrefix   = "order:"            // lineage id: the order of the keys in the scroll that was applied last

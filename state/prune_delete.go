@@ -105,6 +105,7 @@ var dropStatements = []struct{ counts, sql string }{
 	{"", "UPDATE kept SET run = NULL WHERE run NOT IN (SELECT id FROM runs)"},
 	{"", "DELETE FROM meta WHERE name LIKE '" + prunedRowPrefix + "%' AND CAST(substr(name, " + fmt.Sprint(len(prunedRowPrefix)+1) + ") AS INTEGER) NOT IN (SELECT id FROM runs)"},
 	{"", "DELETE FROM meta WHERE name LIKE '" + originRowPrefix + "%' AND CAST(substr(name, " + fmt.Sprint(len(originRowPrefix)+1) + ") AS INTEGER) NOT IN (SELECT id FROM runs)"},
+	{"", "DELETE FROM meta WHERE name LIKE '" + undoneRowPrefix + "%' AND CAST(substr(name, " + fmt.Sprint(len(undoneRowPrefix)+1) + ") AS INTEGER) NOT IN (SELECT id FROM runs)"},
 	{"", "DELETE FROM meta WHERE name LIKE '" + outputRowPrefix + "%' AND CAST(substr(name, " + fmt.Sprint(len(outputRowPrefix)+1) + ") AS INTEGER) NOT IN (SELECT id FROM runs EXCEPT SELECT id FROM gone)"},
 	{"", "DELETE FROM meta WHERE name LIKE '" + undoRowPrefix + "%' AND CAST(substr(name, " + fmt.Sprint(len(undoRowPrefix)+1) + ") AS INTEGER) " + notInStepsSQL},
 }

@@ -111,11 +111,19 @@ func (w *listTwins) wantSame(t *rapid.T, when string) {
 	w.several.CheckJournal(t)
 }
 
-// wantUntouched runs a function, which must neither write a file nor run a command nor load a unit.
+// wantUntouched runs a function, which must neither write a file nor run a command nor load a unit. Only two lines that come
+// together in one scroll may take that scroll's order.
 func (h *listHost) wantUntouched(t *rapid.T, when string, run func() bool) {
-	before, commands := h.Fingerprint(t, true), h.commands
+	look := func() map[string]string {
+		all := h.Fingerprint(t, true)
+		if lines, _ := os.ReadFile(h.RootDir + "/etc/lines"); strings.Contains(string(lines), "shared") && strings.Contains(string(lines), "own") {
+			all["/etc/lines"], all["/etc"] = h.state(), ""
+		}
+		return all
+	}
+	before, commands := look(), h.commands
 	isDone := run()
-	if diff := applytest.Compare(before, h.Fingerprint(t, true)); !isDone || diff+h.loads() != "" || h.commands != commands {
+	if diff := applytest.Compare(before, look()); !isDone || diff+h.loads() != "" || h.commands != commands {
 		t.Fatalf("%s touches the host: %s %s\n%s", when, diff, h.loads(), h.told())
 	}
 }

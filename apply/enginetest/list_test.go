@@ -50,6 +50,9 @@ func TestATriggerThatFailsUndoesTheLeafOfAnotherScroll(t *testing.T) {
 				h.CheckJournal(t)
 				h.mustApplyList(release(own, "2")...)
 				h.wantInEffect("after the correction")
+				if !h.rollBackList() || h.setting("a", "other") != "1" {
+					t.Fatalf("the rollback of the correction brings the mistake back:\n%s", h.told())
+				}
 			})
 		})
 	}
