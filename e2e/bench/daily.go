@@ -11,7 +11,7 @@ func dailyTable() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	fleet, err := goTool("test", "golem/e2e/fleet", "-vet=off", "-run", "^$", "-bench", "^BenchmarkOnAHost$", "-benchtime", "41x")
+	fleet, err := goTool("test", "golem/e2e/fleet", "-vet=off", "-run", "^$", "-bench", "^Benchmark(OnAHost|FiveScrolls)$", "-benchtime", "41x")
 	return dailyText(server + fleet), err
 }
 
@@ -21,6 +21,10 @@ func dailyText(said string) string {
 		what: "`--on`, ten files, nothing to do / `ssh HOST true`", is: medianOf(said, "OnAHost", "on/ssh-true"), most: 1.5, needs: needsHost,
 	}, {
 		what: "the same: Ansible / golem", is: medianOf(said, "OnAHost", "ansible/on"), needs: "Ansible, and " + needsHost,
+	}, {
+		what: "`--on`, nothing to do: five scrolls / their blocks in one", is: medianOf(said, "FiveScrolls", "five/one-on"), most: 1.3, needs: needsHost,
+	}, {
+		what: "the same on the host itself", is: medianOf(said, "FiveScrolls", "five/one-there"), most: 1.3, needs: needsHost,
 	}})
 	ms := func(unit string) float64 { return medianOf(said, "AgainstRelease", unit) }
 	if ms("1.1.0-ms/first") == 0 {
