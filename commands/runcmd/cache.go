@@ -151,6 +151,7 @@ func (c *planCache) store(scroll *scrolls.Scroll, p *plan.Plan) {
 // every glyph kind, because Plan.Traced checks those.
 func hasOnlyTracedBlocks(scroll *scrolls.Scroll) bool {
 	known := []string{"scroll", "variable", "locals", "output", "policy", "retention", "adopt", "check", "precondition"}
+	known = append(known, "host", "group") // of the inventory, whose digest is part of the cache's key
 	for name := range scroll.BlockTypes() {
 		if !slices.Contains(known, name) && port.KindOf(name) == nil {
 			return false

@@ -4,6 +4,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/steady"
@@ -205,6 +206,27 @@ entry "/etc/app.json" {
 		for _, name := range []string{"shared", "lines", "regions", "app.json"} {
 			w.has("web1", "etc/"+name, absent)
 		}
+	})
+}
+
+func TestAnIdleScrollOfAListIsCachedUntilAnythingChanges(t *testing.T) {
+	bothWays(t, appliedList, func(t *testing.T, w way) {
+		isCached := func() bool {
+			w.run(0, "apply", yes)
+			entries, _ := os.ReadDir(w.Dir + "/hosts/web1/state/planroom.db.unchanged") // it is missing at first
+			return len(entries) == 3
+		}
+		for tries := 1; !isCached(); tries++ { // golem caches no file that has only just been written
+			if time.Sleep(50 * time.Millisecond); tries == 200 {
+				t.Fatal("the three plans are never cached")
+			}
+		}
+		w.scroll("redis", `file "/etc/common" { content = "2" }`)
+		harness.Says(t, w.fails("apply", yes), "Scrolls contradict each other")
+		w.scroll("redis", "")
+		w.setGroups("[]")
+		w.run(0, "apply", yes)
+		w.has("web1", "etc/redis", absent)
 	})
 }
 
