@@ -59,6 +59,7 @@ func (e *engine) reportEffects(ctx context.Context) {
 	r.NotInEffect = append(r.NotInEffect, result.NotInEffect...)
 	e.reportLeftTriggers(context.WithoutCancel(ctx))
 	e.dropQueuedFindings(context.WithoutCancel(ctx))
+	r.NotInEffect = e.plan.WithoutWaiting(r.NotInEffect)
 	isApplyOrRollback := !e.Destroy && (e.Back != nil || e.plan.Forecast().HasScroll)
 	r.mustBeInEffect = isApplyOrRollback && e.plan.Upgrade == nil
 	r.LoggedErrors, r.Ports = result.LoggedErrors, result.Ports

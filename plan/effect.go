@@ -79,6 +79,7 @@ func (pl *planner) forecastEffects() error {
 	var harms []port.Harm
 	var refused []error
 	p.NotInEffect, harms = p.forecast.Findings(pl.Context, pl.World)
+	p.NotInEffect = p.WithoutWaiting(p.NotInEffect)
 	for _, h := range harms {
 		refused = append(refused, newRefusal(pl.Scroll, p.secrets, pl.allGlyphs[pl.sourcePositions[h.Key]], h))
 	}

@@ -35,7 +35,7 @@ func (p *Plan) Prints() ([]Fingerprint, error) {
 			if leaf.Path == WaveLeaf && t.ByProduct() && !t.Acts {
 				continue
 			}
-			if t.Step == nil && slices.ContainsFunc(t.Noops, p.isEditedJointly) { // the earlier scroll's plan has the change
+			if p.jointKeys != nil && p.isJoint(t) {
 				continue
 			}
 			one, err := fingerprintOf(leaf.Path, t)
@@ -108,14 +108,18 @@ func (p *Plan) globalFingerprint() (Fingerprint, error) {
 		checks = append(checks, c.Leaf+c.Name())
 	}
 	for _, u := range p.Updates {
-		if !p.isEditedJointly(u.Key) {
+		if !p.jointKeys[u.Key] {
 			updates = append(updates, string(u.Key)+u.Leaf)
 		}
 	}
 	for _, h := range p.HandOvers {
 		updates = append(updates, fmt.Sprint(h))
 	}
-	does, err := hashOf(due, checks, updates, p.Effects(), p.Summary(), p.LeftOut)
+	var summary Summary
+	if p.jointKeys == nil { // otherwise it depends on whether the earlier scroll has run
+		summary = p.Summary()
+	}
+	does, err := hashOf(due, checks, updates, p.Effects(), summary, p.LeftOut)
 	return Fingerprint{What: "pending triggers, checks and records", Name: "(rest)", Does: does}, err
 }
 

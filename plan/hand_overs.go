@@ -21,20 +21,46 @@ func AfterHandOvers(snap *state.Snapshot, list *scrolls.List) *state.Snapshot {
 	if list == nil || len(list.Scrolls) < 2 {
 		return snap
 	}
-	all := make([]*standing, len(list.Scrolls))
-	for i, o := range list.Scrolls {
-		all[i] = newStanding(o, snap)
-	}
-	var found []state.HandOver
-	isTaken := keysAwaitingUndo(snap)
-	for _, giver := range all {
-		for _, a := range giver.dropped {
-			if h := handOverOf(a, giver, all); h != nil && !isTaken[a.Key] {
-				found, isTaken[a.Key] = append(found, *h), true
+	for { // a key that several scrolls share takes a round for each of them
+		all := make([]*standing, len(list.Scrolls))
+		for i, o := range list.Scrolls {
+			all[i] = newStanding(o, snap)
+		}
+		var found []state.HandOver
+		isTaken := keysAwaitingUndo(snap)
+		for _, giver := range all {
+			for _, a := range giver.dropped {
+				if h := cmp.Or(handOverOf(a, giver, all), jointRemoval(a, giver, all, snap)); h != nil && !isTaken[a.Key] {
+					found, isTaken[a.Key] = append(found, *h), true
+				}
 			}
 		}
+		if len(found) == 0 {
+			return snap.After(jointEdits(snap, all))
+		}
+		snap = snap.After(found)
 	}
-	return snap.After(append(found, jointEdits(snap, all)...))
+}
+
+// jointRemoval hands a shared key that all its scrolls drop to the one that removes it, so that only one plan has the removal.
+// That is the first scroll for a path, whose next content the same write brings, and otherwise the last, since the others may need the key.
+func jointRemoval(a *state.Applied, giver *standing, all []*standing, snap *state.Snapshot) *state.HandOver {
+	if !a.Glyph.HasForeignShare() {
+		return nil
+	}
+	holders := slices.DeleteFunc(slices.Clone(all), func(s *standing) bool { return s.held[a.Key] == nil })
+	keeps := func(s *standing) bool { return !s.IsInRun || s.IsUnread || s.declared[a.Key] != nil }
+	if len(holders) < len(snap.Holders(*a)) || slices.ContainsFunc(holders, keeps) {
+		return nil
+	}
+	heir := holders[len(holders)-1]
+	if a.Sort == port.PathSort {
+		heir = holders[0]
+	}
+	if heir == giver {
+		return nil
+	}
+	return &state.HandOver{Key: a.Key, From: giver.Name, To: heir.Name, FromLeaf: a.Leaf, Leaf: a.Leaf}
 }
 
 // keysAwaitingUndo returns the keys of the steps that a recovery has to undo first.
@@ -135,6 +161,36 @@ func (p *Plan) other(name string) *standing {
 // isEditedJointly reports whether an earlier scroll of the run changes a key for this one, too.
 func (p *Plan) isEditedJointly(key scrolls.Key) bool {
 	return slices.ContainsFunc(p.HandOvers, func(h HandOverView) bool { return h.IsEdit && h.Key == string(key) })
+}
+
+// joinsEarlierScroll reports whether the scroll begins to declare a key in the same way as an earlier scroll of the run.
+func (pl *planner) joinsEarlierScroll(g *scrolls.Glyph, own *standing) bool {
+	earlier, _ := pl.List.Around(pl.Lineage)
+	return own.held[g.Key] == nil && slices.ContainsFunc(earlier, func(o *scrolls.Outline) bool {
+		return slices.ContainsFunc(pl.plan.other(o.Name).declared[g.Key], func(other *scrolls.OutlinedGlyph) bool { return other.CID == port.CID(g) })
+	})
+}
+
+// findJointKeys lists the keys that an earlier scroll of the run adds or edits for this one, too.
+func (pl *planner) findJointKeys() {
+	if len(pl.plan.others) == 0 {
+		return
+	}
+	own := newStanding(&scrolls.Outline{Name: pl.Lineage}, pl.Snapshot)
+	for _, g := range pl.allGlyphs {
+		if pl.plan.isEditedJointly(g.Key) || pl.joinsEarlierScroll(g, own) {
+			putLazy(&pl.plan.jointKeys, g.Key, true)
+		}
+	}
+}
+
+// isJoint reports whether a turn has only keys that an earlier scroll adds or edits. That scroll's plan has the change.
+func (p *Plan) isJoint(t *port.Turn) bool {
+	keys := slices.Clone(t.Noops)
+	for _, c := range t.Changes {
+		keys = append(keys, c.Key)
+	}
+	return len(keys) > 0 && !slices.ContainsFunc(keys, func(key scrolls.Key) bool { return !p.jointKeys[key] })
 }
 
 // withoutJointEdits returns the scroll with the applied declaration of each key that an earlier scroll is about to change, so

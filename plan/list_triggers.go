@@ -10,6 +10,7 @@ import (
 	"golem/reconcilers/port/due"
 	"golem/reconcilers/port/triggers"
 	"golem/reconcilers/system/systemd"
+	"golem/reconcilers/verify/effect"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -117,6 +118,7 @@ func (pl *planner) shareQueue() {
 			pl.problems.addUncounted(err)
 		}
 		if at := cmp.Or(later, t.Scroll); at != "" && p.Triggers[i].Left {
+			p.waitingUnits = append(p.waitingUnits, port.UnitOf(t.Sort, t.Resource))
 			pl.World.Notes = append(pl.World.Notes, fmt.Sprintf("The %s of %s waits for the scroll %s, in this run.", t.Action, t.Glyph.Key, at))
 		}
 	}
@@ -134,6 +136,11 @@ func (pl *planner) takeOverPending() {
 		}
 		isLeftOver := len(later) == 0 && !pl.FollowsPlans && slices.ContainsFunc(earlier, func(o *scrolls.Outline) bool { return o.Name == d.Lineage })
 		if t.Scroll == "" || isLeftOver || pl.isRequested(*t) {
+			isYounger := func(own state.Due) bool { // the oldest step leads to all unproven changes, and an overdue trigger has none
+				isSame := own.Leaf == t.Leaf && own.Name == t.Name()
+				return isSame && d.Step > 0 && (own.Step == 0 || own.Step > d.Step)
+			}
+			p.LeftDue = slices.DeleteFunc(p.LeftDue, isYounger)
 			pl.carryOverPending(d, t.Leaf, t.Name())
 			p.TakenOver = append(p.TakenOver, d)
 			putLazy(&p.pendingFrom, t.dueID(), d.Lineage)
@@ -169,6 +176,11 @@ func (pl *planner) findAwaitedCorrections() {
 			putLazy(&pl.plan.awaitsCorrection, t.Leaf, true)
 		}
 	}
+}
+
+// WithoutWaiting drops the findings about the units whose triggers wait for a later scroll of the run.
+func (p *Plan) WithoutWaiting(findings []effect.Finding) []effect.Finding {
+	return slices.DeleteFunc(findings, func(f effect.Finding) bool { return f.Unit != "" && slices.Contains(p.waitingUnits, f.Unit) })
 }
 
 // pendingReason explains a trigger that no change of this scroll sets off.

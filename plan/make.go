@@ -128,6 +128,7 @@ func Make(in Input) (*Plan, error) {
 	pl.loadList()
 	pl.Scroll = pl.withoutJointEdits()
 	pl.allGlyphs = pl.Scroll.Glyphs()
+	pl.findJointKeys()
 	if err := pl.loadSnapshot(); err != nil {
 		return nil, err
 	}

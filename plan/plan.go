@@ -110,9 +110,11 @@ type Plan struct {
 	postponed        []due.ID               // see planner.postponeLeftTriggers
 	unprovenCauses   map[due.ID][]due.Cause // by trigger
 
-	others           []*standing       // the other scrolls of the host's list
-	pendingFrom      map[due.ID]string // the other scroll that has left a trigger pending
-	awaitsCorrection map[string]bool   // by leaf
+	others           []*standing          // the other scrolls of the host's list
+	pendingFrom      map[due.ID]string    // the other scroll that has left a trigger pending
+	jointKeys        map[scrolls.Key]bool // see planner.findJointKeys
+	waitingUnits     []string             // the units whose triggers wait for a later scroll
+	awaitsCorrection map[string]bool      // by leaf
 
 	// The next three fields describe the state after the run, across all lineages.
 	neededPaths    []string // the paths and other resources (as port.ResourceName) that glyphs need, sorted

@@ -45,6 +45,10 @@ func (pl *planner) viewSharedKeys() {
 // isOutdatedShare reports whether another scroll of the run has edited or dropped its declaration of a shared key.
 func (pl *planner) isOutdatedShare(share scrolls.Share) bool {
 	s := pl.plan.other(pl.snap.LineageOf(share))
+	isUnrecorded := func(h state.HandOver) bool { return h.IsEdit && h.Key == share.Glyph.Key && h.To == pl.Lineage }
+	if s != nil && pl.Back != nil && slices.ContainsFunc(pl.snap.HandOvers[s.Name], isUnrecorded) {
+		return true // this scroll has edited the share, in a run that ended before the other's turn
+	}
 	return s != nil && s.IsInRun && !s.IsUnread &&
 		!slices.ContainsFunc(s.declared[share.Glyph.Key], func(g *scrolls.OutlinedGlyph) bool { return g.CID == port.CID(share.Glyph) })
 }

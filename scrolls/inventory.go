@@ -28,6 +28,9 @@ type Inventory struct {
 	Hosts  []*Member // in the order written
 	Groups []string  // sorted names of the groups that are declared or have a host
 
+	// Before has the command "before" of each group with one.
+	Before map[string][]string
+
 	file *hcl.File // nil for an Ansible inventory
 	// spellings is set for an Ansible inventory.
 	spellings ansibleSpellings
@@ -222,6 +225,12 @@ func (r *inventoryReader) read(body *hclsyntax.Body) {
 		}
 	}
 	groups := slices.Collect(maps.Keys(blocks["group"]))
+	r.inv.Before = map[string][]string{}
+	for name, b := range blocks["group"] {
+		if len(b.before) > 0 {
+			r.inv.Before[name] = b.before
+		}
+	}
 	for _, name := range order {
 		m := newMember(name, blocks["host"][name], blocks["group"])
 		m.Rollout = rolloutOf(blocks["host"][name], blocks["group"], r.exprs.absPath("."))

@@ -44,6 +44,8 @@ type Listing struct {
 	Entry     string `json:"entry"`              // the host's name in the inventory
 	Position  int    `json:"position"`           // the scroll's index in the list
 	HasLeft   bool   `json:"has_left,omitempty"` // a run has undone the scroll, because the list no longer had it
+	// DrainGroups has the host's groups that had a command "before".
+	DrainGroups []string `json:"drain_groups,omitempty"`
 	// BareGroups has the host's groups that had no block in the inventory. A new one may be a misspelling.
 	BareGroups []string `json:"bare_groups,omitempty"`
 }

@@ -28,6 +28,9 @@ func (share Share) rank() int {
 	return 0
 }
 
+// Compare orders two shares by their rank.
+func (share Share) Compare(other Share) int { return share.rank() - other.rank() }
+
 // HasOwnShare reports whether the glyph's own scroll declares it. g may be nil.
 func (g *Glyph) HasOwnShare() bool {
 	return g != nil && (g.Shares == nil || slices.ContainsFunc(g.Shares, Share.IsOwn))
@@ -48,7 +51,7 @@ func (g *Glyph) SeenBy(from, to int64, leaf string) *Glyph {
 			shares[i].Scroll = 0
 		}
 	}
-	slices.SortStableFunc(shares, func(a, b Share) int { return a.rank() - b.rank() })
+	slices.SortStableFunc(shares, Share.Compare)
 	first, seen := shares[0], g.AsStored()
 	seen.Shares, seen.Uses = shares, nil
 	if first.IsOwn() {

@@ -61,6 +61,9 @@ func (s *Snapshot) After(handOvers []HandOver) *Snapshot {
 	if len(handOvers) == 0 {
 		return s
 	}
+	if first, rest := firstRound(handOvers); len(rest) > 0 {
+		return s.After(first).After(rest)
+	}
 	after := *s
 	after.Records, after.HandOvers, after.lineageIDs = maps.Clone(s.Records), map[string][]HandOver{}, map[string]int64{}
 	after.NewHandOvers = slices.Concat(s.NewHandOvers, handOvers)
@@ -91,10 +94,22 @@ func (s *Snapshot) After(handOvers []HandOver) *Snapshot {
 	return &after
 }
 
+// firstRound splits hand-overs ahead of the first one whose key has moved already.
+func firstRound(handOvers []HandOver) (first, rest []HandOver) {
+	hasMoved := map[scrolls.Key]bool{}
+	for i, h := range handOvers {
+		if hasMoved[h.Key] {
+			return handOvers[:i], handOvers[i:]
+		}
+		hasMoved[h.Key] = !h.IsEdit
+	}
+	return handOvers, nil
+}
+
 // move gives a key to h.To in its record, and returns the key from the view of each lineage that declares it then.
 func (s *Snapshot) move(a Applied, h HandOver) []Applied {
-	merged := sharedGlyphFor(a.Glyph, s.lineageIDs[h.To])
-	a.Lineage, a.Leaf, a.Glyph = h.To, h.Leaf, cmp.Or(merged, a.Glyph)
+	merged := sharedGlyphFor(a.Glyph, h.From, s.lineageIDs[h.To])
+	a.Lineage, a.Leaf, a.Glyph = h.To, h.leafOf(merged), cmp.Or(merged, a.Glyph)
 	if name := a.Sort + ":" + a.Resource; s.Records[name] != nil {
 		record := *s.Records[name]
 		record.Layers, s.Records[name] = slices.Clone(record.Layers), &record
@@ -110,23 +125,42 @@ func (s *Snapshot) move(a Applied, h HandOver) []Applied {
 	return []Applied{a}
 }
 
-// sharedGlyphFor returns a merged glyph whose own shares pass to the lineage with the given id. It returns nil if g is not merged.
-func sharedGlyphFor(g *scrolls.Glyph, heir int64) *scrolls.Glyph {
+// leafOf returns the key's leaf after the hand-over. merged is the result of sharedGlyphFor.
+func (h HandOver) leafOf(merged *scrolls.Glyph) string {
+	if merged != nil {
+		return merged.Shares[0].Leaf
+	}
+	return h.Leaf
+}
+
+// sharedGlyphFor returns a merged glyph whose own shares pass from the giver to the lineage with the given id. It returns nil if g
+// is not merged. A leaf gets the giver's name ahead of its path, if the heir has a leaf of the same path.
+func sharedGlyphFor(g *scrolls.Glyph, giver string, heir int64) *scrolls.Glyph {
 	if g.Shares == nil {
 		return nil
 	}
 	own := *g
 	own.Shares = slices.Clone(g.Shares)
-	for i, share := range own.Shares {
+	for i, share := range g.Shares {
+		isHeirs := func(other scrolls.Share) bool { return other.Scroll == heir && other.Leaf == share.Leaf }
 		if share.Scroll == heir {
 			own.Shares[i].Scroll = 0
+		} else if share.Scroll == 0 && slices.ContainsFunc(g.Shares, isHeirs) {
+			own.Shares[i].Leaf = giver + "/" + share.Leaf
 		}
 	}
+	slices.SortStableFunc(own.Shares, scrolls.Share.Compare)
 	return &own
 }
 
 // HandOver journals hand-overs. snap is the journal's state before them.
 func (tx *Tx) HandOver(snap *Snapshot, handOvers []HandOver) error {
+	if first, rest := firstRound(handOvers); len(rest) > 0 {
+		if err := tx.HandOver(snap, first); err != nil {
+			return err
+		}
+		return tx.HandOver(snap.After(first), rest)
+	}
 	open, err := readHandOvers(tx.c, openHandOversRow)
 	if err != nil {
 		return err
@@ -149,7 +183,8 @@ func (tx *Tx) HandOver(snap *Snapshot, handOvers []HandOver) error {
 		if g == nil {
 			return wrap(ErrMissing, "hand %s over", h.Key)
 		}
-		if err := cmp.Or(tx.takeOver(h.Key, from), tx.moveWithLayer(h.Key, from, to, h.Leaf, sharedGlyphFor(g, to))); err != nil {
+		merged := sharedGlyphFor(g, h.From, to)
+		if err := cmp.Or(tx.takeOver(h.Key, from), tx.moveWithLayer(h.Key, from, to, h.leafOf(merged), merged)); err != nil {
 			return err
 		}
 		stored.Lineage = to

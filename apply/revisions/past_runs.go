@@ -64,6 +64,7 @@ type PastRun struct {
 	IsFirst       bool   `json:"IsFirst"`       // no earlier run has changed the scroll
 	IsInterrupted bool   `json:"IsInterrupted"` // the run awaits recovery
 	HasLeft       bool   `json:"HasLeft"`       // the scroll was undone, because it left its host's list
+	Position      int    `json:"Position"`      // the scroll's place in that list
 	HasWrongClock bool   `json:"HasWrongClock"` // set by the caller if Started cannot be compared with other hosts' times
 }
 
@@ -97,7 +98,7 @@ func (s Selection) ReadPastRuns(journal *state.Reader, name string) (*PastRuns, 
 			return nil, err
 		}
 		if at := slices.IndexFunc(past.Newest, func(run PastRun) bool { return run.Lineage == lineage }); at >= 0 {
-			past.Newest[at].HasLeft = listing.HasLeft
+			past.Newest[at].HasLeft, past.Newest[at].Position = listing.HasLeft, listing.Position
 		}
 	}
 	return past, nil

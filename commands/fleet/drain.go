@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -29,7 +30,13 @@ func (h *Host) rolloutConfig() scrolls.Rollout {
 	if h.SkipsHooks {
 		return scrolls.Rollout{Needs: h.InventoryEntry.Rollout.Needs}
 	}
-	return h.InventoryEntry.Rollout
+	r := h.InventoryEntry.Rollout
+	for _, words := range h.List.Farewells() { // no "after" brings the host back into a group that it has left
+		if !slices.ContainsFunc(r.Before, func(own []string) bool { return slices.Equal(own, words) }) {
+			r.Before = append(slices.Clip(r.Before), words)
+		}
+	}
+	return r
 }
 
 func (h *Host) hasBefore() bool { return len(h.rolloutConfig().Before) > 0 }

@@ -109,7 +109,7 @@ func (f *Fleet) compareCommits(ctx context.Context, hosts []*status.Host, expect
 // the host lacks. It matches scrolls by path first, and then by name. Finding the name means loading the scroll, which
 // needs files and keys that may be unavailable.
 func (f *Fleet) markAssigned(ctx context.Context, h *status.Host, m *scrolls.Member, load OfflineLoader) {
-	knowsAll := len(m.AllScrolls()) > 0
+	knowsAll, lacksScroll := len(m.AllScrolls()) > 0, false
 	for _, path := range m.AllScrolls() {
 		at := slices.IndexFunc(h.Scrolls, func(s status.Scroll) bool { return f.isAppliedFrom(ctx, s.Origin, path) })
 		if at < 0 && len(h.Scrolls) > 0 {
@@ -125,10 +125,11 @@ func (f *Fleet) markAssigned(ctx context.Context, h *status.Host, m *scrolls.Mem
 			h.Scrolls[at].IsAssigned = true
 		} else {
 			h.AddMissingScroll(path)
+			lacksScroll = true
 		}
 	}
 	if knowsAll {
-		h.NameStrays(len(m.ListedScrolls) > 0)
+		h.NameStrays(len(m.ListedScrolls) > 0, lacksScroll)
 	}
 }
 

@@ -123,7 +123,7 @@ func (pl *planner) annotate(ctx context.Context, journal historyReader, g goal, 
 		return nil
 	}
 	if g.scroll.IsLeaving() {
-		p.Notes = append(p.Notes, "The inventory no longer lists the scroll "+g.lineage+" for this host, so golem undoes it.")
+		p.Notes = append(p.Notes, "The inventory no longer lists the scroll "+g.lineage+" for this host.")
 	}
 	if err := pl.judgeCheckout(journal, last, clone, p); err != nil {
 		return err

@@ -88,12 +88,17 @@ func (h *Host) AddMissingScroll(path string) {
 }
 
 // NameStrays adds a note on each scroll that the inventory does not give to the host. Call it once the others are marked as
-// assigned. Unless the host has a list, it names only the scrolls that a list has given.
-func (h *Host) NameStrays(hasList bool) {
+// assigned. Unless the host has a list, it names only the scrolls that a list has given. lacksScroll means that the host
+// lacks one of the inventory's scrolls.
+func (h *Host) NameStrays(hasList, lacksScroll bool) {
 	for i, s := range h.Scrolls {
 		if !s.IsAssigned && (hasList || s.Origin.WasListed) {
 			h.Scrolls[i].isStray = true
-			h.AddProblem(Note, s.Name, "the inventory does not list it for the host", "golem destroy --name "+s.Name)
+			next := "golem destroy --name " + s.Name
+			if lacksScroll { // the scroll may only have a new name
+				next = "golem plan"
+			}
+			h.AddProblem(Note, s.Name, "the inventory does not list it for the host", next)
 		}
 	}
 }

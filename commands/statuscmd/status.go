@@ -126,8 +126,10 @@ func markListed(ctx context.Context, env *command.Env, h *status.Host, wantsAll 
 	if err != nil && wantsAll {
 		h.AddProblem(status.Note, "", "golem cannot tell which scrolls the host should have: "+env.UI.OneLine(err.Error()), "golem validate")
 	}
+	lacksScroll := false
 	for _, s := range listed {
-		switch at := slices.IndexFunc(h.Scrolls, func(applied status.Scroll) bool { return applied.Name == s.Name }); {
+		at := slices.IndexFunc(h.Scrolls, func(applied status.Scroll) bool { return applied.Name == s.Name })
+		switch lacksScroll = lacksScroll || at < 0; {
 		case at >= 0:
 			h.Scrolls[at].IsAssigned = true
 		case !wantsAll:
@@ -138,6 +140,6 @@ func markListed(ctx context.Context, env *command.Env, h *status.Host, wantsAll 
 		}
 	}
 	if knowsAll := !slices.ContainsFunc(listed, func(s fleet.Scroll) bool { return s.Name == "" }); len(listed) > 0 && knowsAll {
-		h.NameStrays(true)
+		h.NameStrays(true, lacksScroll)
 	}
 }

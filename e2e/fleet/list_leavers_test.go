@@ -126,3 +126,15 @@ func TestRollbackAllBringsBackAScrollThatHasLeft(t *testing.T) {
 	o.apply(3, "web1", "--rollback-all")
 	o.has("web1", "etc/redis", "1")
 }
+
+func TestAHostThatLeavesAGroupIsDrainedAndItsScrollsComeBackInOrder(t *testing.T) {
+	o := appliedLayers(t)
+	o.commit("golem.hosts.hcl", strings.Replace(listingHosts, `host "web1" { groups = ["web"] }`, `host "web1" {}`, 1))
+	o.apply(0, "web1")
+	o.hasLayers("web1", "1 - -")
+	o.saw("out:web1")
+	o.want(0, "web1", "status")
+	o.Write("events", "")
+	o.want(0, "web1", "rollback", yes)
+	o.saw("role=1 app=1")
+}

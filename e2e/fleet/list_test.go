@@ -111,6 +111,7 @@ func TestAScrollWithANewNameKeepsItsGlyphs(t *testing.T) {
 			saysNot(t, w.run(0, "plan", "--detailed-exitcode")+w.run(0, "status"), "app")
 			w.run(0, "rollback", yes)
 			harness.Says(t, w.run(0, "state", "show", "directory:/data"), "app@")
+			saysNot(t, w.Finish(w.command("status")).Stdout, "destroy")
 			w.run(0, "apply", yes, "--again")
 		})
 		w.run(0, "destroy", yes)
@@ -173,7 +174,7 @@ func TestAConflictBetweenScrollsIsRefusedBeforeAnyChange(t *testing.T) {
 func TestScrollsShareEditsAndChangeASharedFileInOneCommit(t *testing.T) {
 	shared := func(version string) string {
 		return `file "/etc/shared" { content = "` + version + `" }
-line "/etc/lines" { line = "both" }
+line "/etc/lines" { line = "both ` + version + `" }
 region "/etc/regions" {
   name    = "both"
   content = "` + version + `\n"
@@ -187,6 +188,7 @@ entry "/etc/app.json" {
 		declare := func(version string) {
 			w.scroll("common", shared(version))
 			w.scroll("app", shared(version))
+			w.scroll("redis", shared(version))
 			w.commit()
 		}
 		declare("1")
@@ -200,8 +202,10 @@ entry "/etc/app.json" {
 		w.run(0, "plan", "--detailed-exitcode")
 		w.approve("rollback")
 		w.has("web1", "etc/shared", "2")
+		w.run(0, "state", "check")
+		w.run(0, "destroy", yes, "--name", "redis")
 		w.run(0, "destroy", yes, "--name", "common")
-		w.has("web1", "etc/lines", "both\n")
+		w.has("web1", "etc/lines", "both 2\n")
 		w.run(0, "destroy", yes, "--name", "app")
 		for _, name := range []string{"shared", "lines", "regions", "app.json"} {
 			w.has("web1", "etc/"+name, absent)

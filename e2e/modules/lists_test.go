@@ -234,3 +234,25 @@ func TestASplitAMergeAndANewNameKeepAdminsAKeyAndADatabase(t *testing.T) {
 	harness.SaysAll(t, h.golem(0, "apply --auto-approve"), "its undo deletes the data of database:", "golem destroy --name c")
 	harness.Says(t, h.SQL("postgresql", "crm", "table customers"), "Ada")
 }
+
+func TestAProcessComesBackFromAnEarlierScrollsTypoAlthoughItsOwnScrollChanges(t *testing.T) {
+	t.Parallel()
+	h := listedHost{machine.Boot(t)}
+	declare := func(setting, more string) {
+		h.list(map[string]string{"common": "", "role": ""})
+		h.Write(machine.Site+"/roles/common/main.hcl", `file "/etc/d/c" { content = "`+setting+`" }`)
+		h.Write(machine.Site+"/roles/role/main.hcl", `process "d" {
+  command    = "! grep -q bad /etc/d/c || exit 1; exec sleep 9999"
+  restart    = "no"
+  restart_on = ["/etc/d"]
+}
+`+more)
+	}
+	declare("good", "")
+	h.golem(0, "apply --auto-approve")
+	declare("bad", `file "/etc/unrelated" { content = "1" }`)
+	said := h.golem(3, "apply --auto-approve")
+	if h.Holds("/etc/d/c", "good"); h.Active("d") != "active" || strings.Contains(said, "does not restart") || strings.Contains(said, "Not in effect") {
+		t.Errorf("the process is %s after:\n%s", h.Active("d"), said)
+	}
+}

@@ -100,7 +100,9 @@ func (l *List) Load(path string, o scrolls.Options) (*scrolls.Scroll, error) {
 	own.outline = plan.OutlineOf(s)
 	own.outline.IsInRun, s.List = true, l.outlines()
 	if !l.IsByPath {
-		s.List.Listing = &scrolls.Listing{Inventory: l.Place, InRepo: l.InRepo, Entry: l.Member.Name, Position: at, BareGroups: l.Member.BareGroups}
+		s.List.Listing = &scrolls.Listing{
+			Inventory: l.Place, InRepo: l.InRepo, Entry: l.Member.Name, Position: at, DrainGroups: l.Member.Rollout.DrainGroups, BareGroups: l.Member.BareGroups,
+		}
 	}
 	return s, nil
 }

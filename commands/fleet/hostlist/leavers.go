@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"golem/internal/lists"
 	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/port"
@@ -52,7 +53,7 @@ func purgingKeys(snap *state.Snapshot, lineage string) (keys []scrolls.Key) {
 	for _, a := range snap.Applied {
 		purge := a.Glyph.Attrs["purge"]
 		deletesData := (purge == true || purge == "true") && !port.Absent(a.Glyph.Attrs)
-		if a.Lineage == lineage && deletesData && !a.Glyph.HasForeignShare() {
+		if a.Lineage == lineage && deletesData {
 			keys = append(keys, a.Key)
 		}
 	}
@@ -107,6 +108,25 @@ func (l *List) FindLeavers(held []Held, o scrolls.Options) (names []string, _ er
 		}
 	}
 	return names, nil
+}
+
+// Farewells returns the commands "before" of the groups that the host leaves together with a scroll. l may be nil.
+func (l *List) Farewells() (commands [][]string) {
+	if l == nil {
+		return nil
+	}
+	var groups []string
+	for _, e := range l.others {
+		if e.outline.IsLeaving {
+			groups = lists.Union(groups, e.listing.DrainGroups)
+		}
+	}
+	for _, group := range groups {
+		if before := l.Inventory.Before[group]; before != nil && group != "all" && !slices.Contains(l.Member.Groups, group) {
+			commands = append(commands, before)
+		}
+	}
+	return commands
 }
 
 // whyNotOurs returns "" if this inventory's list has given a scroll to the host.

@@ -17,8 +17,8 @@ type History struct {
 }
 
 // SplitHistory returns a History for each scroll in a host's journal, in the order of a rollback. listed has the names in the
-// inventory's order. The journal's other scrolls come first, since they may need the listed ones. For the same reason, a
-// scroll that has left the list comes back last.
+// inventory's order. The journal's other scrolls come first, since they may need the listed ones. For the same reason, the
+// scrolls that have left the list come back last, in their old order.
 func SplitHistory(host string, past *revisions.PastRuns, listed []string) (all []History) {
 	for _, run := range slices.Concat(past.Newest, past.Undoable) {
 		if slices.ContainsFunc(all, func(h History) bool { return h.Scroll == run.Lineage }) {
@@ -33,8 +33,8 @@ func SplitHistory(host string, past *revisions.PastRuns, listed []string) (all [
 		if at := slices.Index(listed, h.Scroll); at >= 0 {
 			return at
 		}
-		if slices.ContainsFunc(past.Newest, func(run revisions.PastRun) bool { return run.Lineage == h.Scroll && run.HasLeft }) {
-			return -1
+		if at := slices.IndexFunc(past.Newest, func(run revisions.PastRun) bool { return run.Lineage == h.Scroll && run.HasLeft }); at >= 0 {
+			return -1 - past.Newest[at].Position
 		}
 		return len(listed)
 	}
