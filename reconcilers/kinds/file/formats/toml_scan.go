@@ -300,18 +300,30 @@ func parsedTOML(text []byte) (v map[string]any, err error) {
 			err = refuse("the TOML library cannot read it: %v", r)
 		}
 	}()
-	start := textStart(text)
+	if text = text[textStart(text):]; len(text) >= minPieces {
+		return decodeLargeTOML(text)
+	}
+	return decodeTOML(text)
+}
+
+// decodeTOML decodes a text without a byte-order mark, with the TOML library.
+func decodeTOML(text []byte) (map[string]any, error) {
 	var doc map[string]any
-	if err := toml.Unmarshal(text[start:], &doc); err != nil {
-		place := &PlaceError{Why: strings.TrimPrefix(err.Error(), "toml: ")}
+	if err := toml.Unmarshal(text, &doc); err != nil {
+		var line, column int
 		if where, ok := errors.AsType[*toml.DecodeError](err); ok {
-			place.Line, place.Column = where.Position()
-			place.Why = nameWholeCharacter(place, text[start:])
+			line, column = where.Position()
 		}
-		return nil, place
+		return nil, tomlError(text, line, column, strings.TrimPrefix(err.Error(), "toml: "))
 	}
 	plain, _ := plainTOML(doc).(map[string]any)
 	return plain, nil
+}
+
+func tomlError(text []byte, line, column int, why string) error {
+	place := &PlaceError{Line: line, Column: column, Why: why}
+	place.Why = nameWholeCharacter(place, text)
+	return place
 }
 
 // nameWholeCharacter corrects the TOML library's error message for a multi-byte character, of which the library names
