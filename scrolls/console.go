@@ -56,7 +56,7 @@ func (c *Console) Eval(text string) (string, error) {
 	e.log.diags = append(e.log.diags, diags...)
 	var value cty.Value
 	if !diags.HasErrors() {
-		guardDivisions(expr)
+		expr = replaceOperators(expr)
 		value, _ = e.eval(expr, e.ctx)
 	}
 	if e.log.diags.HasErrors() {

@@ -30,8 +30,8 @@ func (e *evaluator) definiteErrors(expr hcl.Expression, ctx *hcl.EvalContext, di
 	var excused []hcl.Range
 	return hclsyntax.VisitAll(node, func(n hclsyntax.Node) hcl.Diagnostics {
 		switch n := n.(type) {
-		case *hclsyntax.ConditionalExpr:
-			excused = append(excused, untakenBranch(n, ctx))
+		case *conditional:
+			excused = append(excused, untakenBranch(n.ConditionalExpr, ctx))
 		case *hclsyntax.FunctionCallExpr:
 			if n.Name == "try" || n.Name == "can" {
 				excused = append(excused, n.Range())

@@ -18,10 +18,22 @@ import (
 	"golem/scrolls/funcs"
 )
 
-// functions returns the language's functions: the pure ones, and those that read files. File names are relative to the
-// current module's directory, and the contents become part of the scroll's digest.
+// functions returns the language's functions with their declared types, for golem explain and for editors.
 func (e *evaluator) functions() map[string]function.Function {
-	all := funcs.Pure()
+	return e.addFileFuncs(funcs.Pure(), funcs.WithReturnType)
+}
+
+// fastFunctions returns the same functions for a load.
+func (e *evaluator) fastFunctions() map[string]function.Function {
+	return e.addFileFuncs(funcs.Fast(), funcs.FastWithReturnType)
+}
+
+// A functionMaker builds a function with a fixed return type.
+type functionMaker func(cty.Type, []function.Parameter, funcs.Body) function.Function
+
+// addFileFuncs adds the functions that read files or render templates to all. File names are relative to the current
+// module's directory, and the contents become part of the scroll's digest.
+func (e *evaluator) addFileFuncs(all map[string]function.Function, newTemplateFunc functionMaker) map[string]function.Function {
 	fileFunc := func(encode func(name string, data []byte) (string, error)) function.Function {
 		return funcs.WithReturnType(cty.String, funcs.StringParams("path"), func(args []cty.Value) (cty.Value, error) {
 			name := args[0].AsString()
@@ -52,7 +64,7 @@ func (e *evaluator) functions() map[string]function.Function {
 	all["filebase64sha512"] = sum(func(d []byte) []byte { s := sha512.Sum512(d); return s[:] }, base64.StdEncoding.EncodeToString)
 	all["fileexists"] = e.fileExistsFunc()
 	all["fileset"] = e.fileSetFunc()
-	all["templatefile"], all["templatestring"] = e.templateFuncs(all)
+	all["templatefile"], all["templatestring"] = e.templateFuncs(all, newTemplateFunc)
 	return all
 }
 

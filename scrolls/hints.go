@@ -11,7 +11,6 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
-	"golem/scrolls/funcs"
 	"golem/scrolls/othertools"
 )
 
@@ -305,25 +304,4 @@ func explainNotConstant(d *hcl.Diagnostic, expr hcl.Expression) *hcl.Diagnostic 
 		}
 	}
 	return &better
-}
-
-// guardDivision replaces the operator of a division or modulo node with one that rejects a zero divisor.
-func guardDivision(node hclsyntax.Node) {
-	binary, ok := node.(*hclsyntax.BinaryOpExpr)
-	if !ok {
-		return
-	}
-	switch binary.Op {
-	case hclsyntax.OpDivide:
-		binary.Op = &hclsyntax.Operation{Impl: funcs.Divide, Type: cty.Number}
-	case hclsyntax.OpModulo:
-		binary.Op = &hclsyntax.Operation{Impl: funcs.Modulo, Type: cty.Number}
-	}
-}
-
-func guardDivisions(expr hclsyntax.Expression) {
-	_ = hclsyntax.VisitAll(expr, func(node hclsyntax.Node) hcl.Diagnostics {
-		guardDivision(node)
-		return nil
-	})
 }

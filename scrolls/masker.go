@@ -100,8 +100,8 @@ func (m masker) maskParts(expr hclsyntax.Expression) (cty.Value, bool) {
 		return m.evalUnmarked(&hclsyntax.TupleConsExpr{Exprs: elements}), ok
 	case *hclsyntax.ObjectConsExpr:
 		return m.maskObject(e)
-	case *hclsyntax.ConditionalExpr:
-		return m.maskConditional(e)
+	case *conditional:
+		return m.maskConditional(e.ConditionalExpr)
 	case *hclsyntax.ForExpr:
 		return m.maskLoop(e)
 	case *hclsyntax.ScopeTraversalExpr:

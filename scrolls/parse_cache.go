@@ -49,7 +49,7 @@ func (c *ParseCache) template(text, name string) (hclsyntax.Expression, hcl.Diag
 			return r
 		}
 		if r.template, r.diags = syntax.ParseTemplate(src, name); !r.diags.HasErrors() {
-			guardDivisions(r.template)
+			r.template = replaceOperators(r.template)
 		}
 		return r
 	})

@@ -9,8 +9,6 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
-
-	"golem/scrolls/funcs"
 )
 
 // A scope is one instance of a module during a load, with its own variables, locals and child modules. The root scope
@@ -52,7 +50,7 @@ func (e *evaluator) newScope(parent *scope, dir, shown, path string, body *hclsy
 	}
 	var functions map[string]function.Function
 	if parent == nil {
-		functions = funcs.WithFastConversion(e.functions())
+		functions = e.fastFunctions()
 	} else {
 		functions = parent.root().ctx.Functions
 	}

@@ -112,10 +112,10 @@ func parseFile(src []byte, name string) (*hcl.File, hcl.Diagnostics) {
 	return file, append(diags, checkArithmetic(body)...)
 }
 
-// checkArithmetic rejects number literals that are out of range, and guards divisions against a zero divisor.
+// checkArithmetic rejects number literals that are out of range, and replaces operators as replaceOperators does.
 func checkArithmetic(parsed hclsyntax.Node) hcl.Diagnostics {
 	return hclsyntax.VisitAll(parsed, func(node hclsyntax.Node) hcl.Diagnostics {
-		guardDivision(node)
+		replaceOperator(node)
 		literal, ok := node.(*hclsyntax.LiteralValueExpr)
 		if !ok || numbersInRange(literal.Val) {
 			return nil

@@ -14,10 +14,10 @@ import (
 )
 
 // templateFuncs returns templatefile and templatestring. A template may call every function except these two.
-func (e *evaluator) templateFuncs(all map[string]function.Function) (file, text function.Function) {
+func (e *evaluator) templateFuncs(all map[string]function.Function, newFunc functionMaker) (file, text function.Function) {
 	inner := maps.Clone(all)
 	vars := function.Parameter{Name: "vars", Type: cty.DynamicPseudoType, AllowMarked: true, AllowUnknown: e.opts.Validating, AllowDynamicType: e.opts.Validating}
-	file = funcs.WithReturnType(cty.String, append(funcs.StringParams("path"), vars), func(args []cty.Value) (cty.Value, error) {
+	file = newFunc(cty.String, append(funcs.StringParams("path"), vars), func(args []cty.Value) (cty.Value, error) {
 		name := args[0].AsString()
 		data, marks, err := e.readFile(name)
 		if err != nil {
@@ -29,7 +29,7 @@ func (e *evaluator) templateFuncs(all map[string]function.Function) (file, text 
 		}
 		return e.renderTemplate(text, name, args[1].WithMarks(marks), inner)
 	})
-	text = funcs.WithReturnType(cty.String, append(funcs.StringParams("template"), vars), func(args []cty.Value) (cty.Value, error) {
+	text = newFunc(cty.String, append(funcs.StringParams("template"), vars), func(args []cty.Value) (cty.Value, error) {
 		return e.renderTemplate(args[0].AsString(), inlineTemplate, args[1], inner)
 	})
 	return file, text
@@ -59,8 +59,8 @@ func (e *evaluator) renderTemplate(source, shown string, args cty.Value, functio
 	}
 	e.jinjaUses = append(e.jinjaUses, findJinjaUses(source, shown, expr, ctx.Variables)...)
 	text, err := convert.Convert(value, cty.String)
-	hasUnknownInput := e.neededHostFile || !vars.IsWhollyKnown()
-	if err == nil && !text.IsKnown() && hasUnknownInput {
+	hasUnknownInput := func() bool { return e.neededHostFile || !vars.IsWhollyKnown() } // walks all variables
+	if err == nil && !text.IsKnown() && hasUnknownInput() {
 		return text.WithMarks(marks), nil
 	}
 	if err != nil || text.IsNull() || !text.IsKnown() {

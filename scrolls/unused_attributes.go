@@ -144,7 +144,7 @@ func literalKeys(expr hcl.Expression, path []string) (all []hcl.Range) {
 	switch e := expr.(type) {
 	case *hclsyntax.ParenthesesExpr:
 		return literalKeys(e.Expression, path)
-	case *hclsyntax.ConditionalExpr:
+	case *conditional:
 		return append(literalKeys(e.TrueResult, path), literalKeys(e.FalseResult, path)...)
 	case *hclsyntax.ForExpr:
 		if !e.Group {

@@ -69,7 +69,7 @@ func (s *sourceFiles) inPlaceOfCount(count hcl.Expression) string {
 		if e.Name == "length" && len(e.Args) == 1 {
 			return " Write:\n  for_each = toset(" + s.shownSource(e.Args[0]) + ")"
 		}
-	case *hclsyntax.ConditionalExpr:
+	case *conditional:
 		switch s.shownSource(e.TrueResult) + ":" + s.shownSource(e.FalseResult) {
 		case "1:0":
 			return " Write:\n  when = " + s.shownSource(e.Condition)

@@ -57,8 +57,10 @@ var indexFunc = WithReturnType(cty.Number, params{
 			return at, nil
 		}
 	}
-	return cty.NilVal, function.NewArgErrorf(1, "it is not in the list")
+	return cty.NilVal, errNotInList
 })
+
+var errNotInList = function.NewArgErrorf(1, "it is not in the list")
 
 // matchKeysFunc returns each values[i] for which keys[i] is in wanted.
 var matchKeysFunc = function.New(&function.Spec{
@@ -83,12 +85,10 @@ var matchKeysFunc = function.New(&function.Spec{
 			return cty.NilVal, function.NewArgErrorf(1, "it has another length than the values")
 		}
 		var picked []cty.Value
+		index := newElementIndex(wanted)
 		for i, key := range keys {
-			for _, want := range wanted {
-				if equal := key.Equals(want); equal.IsKnown() && equal.True() {
-					picked = append(picked, values[i])
-					break
-				}
+			if index.find(key) >= 0 {
+				picked = append(picked, values[i])
 			}
 		}
 		if len(picked) == 0 {

@@ -47,16 +47,7 @@ func asCollection(value cty.Value, to cty.Type) cty.Value {
 // convertElements converts all elements to the given type or, if that is dynamic, to the elements' unified type.
 func convertElements(elements []cty.Value, to cty.Type) (converted []cty.Value, ok bool) {
 	if to.HasDynamicTypes() {
-		var types []cty.Type
-		for _, element := range elements {
-			if !slices.ContainsFunc(types, element.Type().Equals) {
-				types = append(types, element.Type())
-			}
-			if len(types) > minFastConvertLen {
-				return nil, false
-			}
-		}
-		if to, _ = convert.UnifyUnsafe(types); to == cty.NilType || to.HasDynamicTypes() {
+		if to, ok = commonType(typesOf(elements)); !ok {
 			return nil, false
 		}
 	}
@@ -70,46 +61,27 @@ func convertElements(elements []cty.Value, to cty.Type) (converted []cty.Value, 
 	return converted, true
 }
 
-// WithFastConversion wraps each function that takes a collection, so that Convert replaces HCL's quadratic conversion
-// of the arguments. The wrappers declare no parameter types, so editor support uses the unwrapped functions.
-func WithFastConversion(all map[string]function.Function) map[string]function.Function {
-	takesCollection := func(p function.Parameter) bool { return p.Type.IsCollectionType() }
-	for name, fn := range all {
-		params, rest := fn.Params(), fn.VarParam()
-		if slices.ContainsFunc(params, takesCollection) || (rest != nil && takesCollection(*rest)) {
-			all[name] = withConvertedArgs(fn, params, rest)
-		}
+func typesOf(values []cty.Value) []cty.Type {
+	types := make([]cty.Type, len(values))
+	for i, value := range values {
+		types[i] = value.Type()
 	}
-	return all
+	return types
 }
 
-// withConvertedArgs wraps fn in a function that accepts any arguments, and converts them to fn's parameter types.
-func withConvertedArgs(fn function.Function, params []function.Parameter, rest *function.Parameter) function.Function {
-	open := func(p function.Parameter) function.Parameter {
-		return function.Parameter{Name: p.Name, Type: cty.DynamicPseudoType, AllowNull: true, AllowUnknown: true, AllowDynamicType: true, AllowMarked: true}
-	}
-	spec := &function.Spec{Type: function.StaticReturnType(cty.DynamicPseudoType)}
-	for _, p := range params {
-		spec.Params = append(spec.Params, open(p))
-	}
-	if rest != nil {
-		spec.VarParam = new(open(*rest))
-	}
-	spec.Impl = func(args []cty.Value, _ cty.Type) (cty.Value, error) {
-		converted := make([]cty.Value, len(args))
-		for i, arg := range args {
-			param := rest
-			if i < len(params) {
-				param = &params[i]
-			}
-			var err error
-			if converted[i], err = Convert(arg, param.Type); err != nil {
-				return cty.NilVal, function.NewArgError(i, err)
-			}
+// commonType unifies types of which only a few differ. ok is false if they have no definite common type.
+func commonType(all []cty.Type) (common cty.Type, ok bool) {
+	var distinct []cty.Type
+	for _, t := range all {
+		if !slices.ContainsFunc(distinct, t.Equals) {
+			distinct = append(distinct, t)
 		}
-		return fn.Call(converted)
+		if len(distinct) > minFastConvertLen {
+			return cty.NilType, false
+		}
 	}
-	return function.New(spec)
+	common, _ = convert.UnifyUnsafe(distinct)
+	return common, common != cty.NilType && !common.HasDynamicTypes()
 }
 
 // toCollection makes tolist, toset or tomap.

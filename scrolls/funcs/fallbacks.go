@@ -4,7 +4,6 @@ import (
 	"errors"
 
 	"github.com/zclconf/go-cty/cty"
-	"github.com/zclconf/go-cty/cty/convert"
 	"github.com/zclconf/go-cty/cty/function"
 	"github.com/zclconf/go-cty/cty/function/stdlib"
 )
@@ -62,15 +61,18 @@ func lookup(args []cty.Value) (cty.Value, error) {
 	case !from.IsKnown() || !key.IsKnown():
 		return cty.DynamicVal, nil
 	}
-	if element, ok := from.AsValueMap()[key.AsString()]; ok {
-		return element.WithMarks(marks, keyMarks), nil
+	switch {
+	case t.IsObjectType() && t.HasAttribute(key.AsString()):
+		return from.GetAttr(key.AsString()).WithMarks(marks, keyMarks), nil
+	case t.IsMapType() && from.HasIndex(key).True():
+		return from.Index(key).WithMarks(marks, keyMarks), nil
 	}
 	if len(args) < 3 {
 		return cty.DynamicVal, function.NewArgErrorf(1, "the map has no such key; a third argument is what to take then")
 	}
 	instead := args[2]
 	if t.IsMapType() {
-		converted, err := convert.Convert(instead, t.ElementType())
+		converted, err := Convert(instead, t.ElementType())
 		if err != nil {
 			return cty.DynamicVal, function.NewArgErrorf(2, "it is not of the type that the map holds")
 		}

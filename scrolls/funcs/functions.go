@@ -95,6 +95,9 @@ func Pure() map[string]function.Function {
 
 type params = []function.Parameter
 
+// A Body computes a function's result from its arguments.
+type Body = func(args []cty.Value) (cty.Value, error)
+
 // StringParams returns parameters of type string.
 func StringParams(names ...string) params {
 	all := make(params, len(names))
@@ -105,7 +108,7 @@ func StringParams(names ...string) params {
 }
 
 // WithReturnType builds a function with the fixed return type t.
-func WithReturnType(t cty.Type, takes params, fn func(args []cty.Value) (cty.Value, error)) function.Function {
+func WithReturnType(t cty.Type, takes params, fn Body) function.Function {
 	return function.New(&function.Spec{
 		Params: takes, Type: function.StaticReturnType(t),
 		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) { return fn(args) },
