@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"maps"
 	"reflect"
 	"slices"
 )
@@ -136,13 +137,27 @@ func auditTOML(text, out []byte, before map[string]any, w Wish, m mark) error {
 	if w.Member && !sameValue(withoutOne(now, w.Value), cmp.Or[any](was, []any{})) {
 		return at(text, where, "it cannot be edited here without changing the list's other members")
 	}
-	if !reflect.DeepEqual(tomlWithout(before, w.Steps, true), tomlWithout(after, w.Steps, !w.Absent)) {
+	if !equalTOML(tomlWithout(before, w.Steps, true), tomlWithout(after, w.Steps, !w.Absent)) {
 		return at(text, where, "it cannot be edited here without changing what lies beside it")
 	}
 	if !bytes.Equal(m.back(out), text) {
 		return at(text, where, "it cannot be edited here: the way back would not be exact")
 	}
 	return nil
+}
+
+// equalTOML is reflect.DeepEqual for decoded values. Those have no cycles, so it keeps no record of each table that it visits.
+func equalTOML(a, b any) bool {
+	switch a := a.(type) {
+	case map[string]any:
+		b, ok := b.(map[string]any)
+		isShared := ok && reflect.ValueOf(a).Pointer() == reflect.ValueOf(b).Pointer()
+		return isShared || (ok && maps.EqualFunc(a, b, equalTOML))
+	case []any:
+		b, ok := b.([]any)
+		return ok && slices.EqualFunc(a, b, equalTOML)
+	}
+	return a == b
 }
 
 // withoutOne returns the list v without the first member that equals value.
