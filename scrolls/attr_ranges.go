@@ -13,7 +13,7 @@ type attrRange struct {
 	start, end compactPos
 }
 
-type compactPos struct{ line, column, byte int32 } // int32 suffices for maxSourceFile bytes
+type compactPos struct{ line, column, byte int32 } // int32 suffices for MaxSourceFile bytes
 
 func toCompactPos(p hcl.Pos) compactPos {
 	return compactPos{int32(p.Line), int32(p.Column), int32(p.Byte)}

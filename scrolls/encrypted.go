@@ -3,7 +3,6 @@ package scrolls
 import (
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 
 	"github.com/hashicorp/hcl/v2"
@@ -100,7 +99,7 @@ func (s *sourceFiles) decrypt(name string, src []byte) ([]byte, error) {
 	}
 	s.trackPath(path)
 	if read == nil {
-		read = func() ([]byte, error) { return os.ReadFile(path) }
+		read = func() ([]byte, error) { return agefile.ReadKeyFile(path) }
 	}
 	text, err := read()
 	if err != nil {

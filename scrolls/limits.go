@@ -18,8 +18,8 @@ import (
 
 // Resource limits for loading. Without them, a few lines with nested loops or doubling values could use all memory.
 const (
-	// maxSourceFile is the maximum size of an HCL file, in bytes.
-	maxSourceFile = 64 << 20
+	// MaxSourceFile is the maximum size of an HCL file, in bytes.
+	MaxSourceFile = 64 << 20
 	// maxValue limits the total size of one value: the bytes of its strings, plus valueCost for each element.
 	maxValue  = funcs.MaxValue
 	valueCost = 16

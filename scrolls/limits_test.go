@@ -76,7 +76,7 @@ func TestAHugeScrollIsNotRead(t *testing.T) {
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Truncate(file, maxSourceFile+1); err != nil {
+	if err := os.Truncate(file, MaxSourceFile+1); err != nil {
 		t.Fatal(err)
 	}
 	for what, load := range map[string]func() error{

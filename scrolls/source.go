@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
+	"golem/internal/bounded"
 	"golem/internal/pattern"
 	"golem/scrolls/syntax"
 )
@@ -33,14 +34,14 @@ func readDecoded(role, name string) ([]byte, error) {
 	return decodeSource(role, name, src)
 }
 
-// readBytes reads a regular file of at most maxSourceFile bytes.
+// readBytes reads a regular file of at most MaxSourceFile bytes.
 func readBytes(role, name string) ([]byte, error) {
 	st, err := os.Stat(name)
 	if err == nil && !st.Mode().IsRegular() {
 		err = errors.New("it is not a regular file")
 	}
-	if err == nil && st.Size() > maxSourceFile {
-		err = fmt.Errorf("it is larger than %d MiB", maxSourceFile>>20)
+	if err == nil && st.Size() > MaxSourceFile {
+		err = bounded.TooLargeError(MaxSourceFile)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read %s %s: %w", role, name, unwrapPathError(err))

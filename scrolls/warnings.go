@@ -66,7 +66,7 @@ func (s *sourceFiles) warnOfTerraformVariables(root *scope) {
 // missedVariables returns the variables that fall back to their defaults, although the unloaded file name gives them other values.
 func (s *sourceFiles) missedVariables(root *scope, name string) (missed []origin) {
 	s.trackPath(name)
-	src, err := os.ReadFile(name)
+	src, err := readBytes("variables", name)
 	parse, tooLarge := parseFile, syntax.Check(src, name)
 	if strings.HasSuffix(name, ".json") {
 		parse, tooLarge = hcljson.Parse, syntax.CheckJSON(src)

@@ -85,7 +85,7 @@ func readSpellings(inv *scrolls.Inventory) error {
 		}
 	}
 	for _, file := range lists.AppendMissing(nil, files) {
-		if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
+		if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() || info.Size() > scrolls.MaxSourceFile {
 			continue
 		}
 		text, err := os.ReadFile(file)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/mattn/go-shellwords"
 
+	"golem/internal/bounded"
 	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/scrolls"
@@ -30,8 +31,8 @@ func ReadInventory(ctx context.Context, path string) (*scrolls.Inventory, error)
 			return err
 		})
 	}
-	if _, err := os.Stat(path); err != nil {
-		return nil, fmt.Errorf("read inventory %s: %w", path, errors.Unwrap(err))
+	if err := checkAnsibleInventory(path); err != nil {
+		return nil, fmt.Errorf("read inventory %s: %w", path, err)
 	}
 	// Make Ansible fail on an unparsable file; by default it warns and lists no hosts. Ansible also needs a UTF-8 locale.
 	env := []string{"ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED=true", "ANSIBLE_NOCOLOR=true", "ANSIBLE_ASK_VAULT_PASS=false"}
@@ -110,4 +111,16 @@ func hostFromMember(m *scrolls.Member) (*Host, error) {
 		options = append(options, "-i", m.KeyFile)
 	}
 	return &Host{Name: m.Name, InventoryEntry: m, Sudo: m.Sudo, address: a, sshOptions: options}, nil
+}
+
+// checkAnsibleInventory refuses a missing inventory, and a text that is too large. A program may have any size.
+func checkAnsibleInventory(path string) error {
+	info, err := os.Stat(path)
+	if err != nil {
+		return errors.Unwrap(err)
+	}
+	if isText := info.Mode().IsRegular() && info.Mode()&0o111 == 0; isText && info.Size() > scrolls.MaxSourceFile {
+		return bounded.TooLargeError(scrolls.MaxSourceFile)
+	}
+	return nil
 }

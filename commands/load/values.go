@@ -3,15 +3,16 @@ package load
 import (
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"strings"
 	"sync"
 
 	"golem/apply"
+	"golem/internal/bounded"
 	"golem/internal/phrases"
 	"golem/reconcilers/system/facts"
 	"golem/scrolls"
+	"golem/scrolls/agefile"
 )
 
 // DataReader returns the function that reads data blocks on this host. Check SecretKeyErr after using it.
@@ -101,12 +102,10 @@ func (l *Loader) readPipe(name string) ([]byte, error) {
 		defer f.Close()
 		in = f
 	}
-	text, err := io.ReadAll(io.LimitReader(in, maxPipeBytes+1))
+	text, err := bounded.ReadAll(in, maxPipeBytes)
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("read variables %s: %w", name, err)
-	case len(text) > maxPipeBytes:
-		return nil, fmt.Errorf("read variables %s: it is larger than %d MiB", name, maxPipeBytes>>20)
 	case len(text) == 0: // the writer, such as a decryption tool, may have failed: do not fall back to defaults
 		return nil, phrases.WithHint(fmt.Sprintf("read variables %s: the pipe is empty", name), "check that the program that writes into it succeeds")
 	}
@@ -127,13 +126,6 @@ func (l *Loader) BufferPipes() error {
 	if l.readIdentity != nil {
 		return nil
 	}
-	l.readIdentity = sync.OnceValues(func() ([]byte, error) {
-		f, err := os.Open(l.env.Global.Identity)
-		if err != nil {
-			return nil, err
-		}
-		defer f.Close()
-		return io.ReadAll(io.LimitReader(f, maxPipeBytes))
-	})
+	l.readIdentity = sync.OnceValues(func() ([]byte, error) { return agefile.ReadKeyFile(l.env.Global.Identity) })
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
+	"golem/internal/bounded"
 	"golem/reconcilers/system/facts"
 	"golem/scrolls"
 )
@@ -57,7 +58,7 @@ func (e *server) text(path string) string {
 	if st, err := os.Stat(path); err != nil || !st.Mode().IsRegular() {
 		return ""
 	}
-	data, _ := os.ReadFile(path)
+	data, _ := bounded.ReadFile(path, scrolls.MaxSourceFile)
 	return string(data)
 }
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,6 +15,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/commands/command"
+	"golem/internal/bounded"
+	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/scrolls"
@@ -63,9 +64,9 @@ func (opts *fmtOptions) run(_ context.Context, env *command.Env) error {
 
 func (opts *fmtOptions) formatStdin(env *command.Env) error {
 	const name = "standard input"
-	src, err := io.ReadAll(env.UI.Stdin)
+	src, err := bounded.ReadAll(env.UI.Stdin, scrolls.MaxSourceFile)
 	if err != nil {
-		return fmt.Errorf("read %s: %w", name, err)
+		return phrases.WrapWithHint(fmt.Errorf("read %s: %w", name, err), "pass one file of a scroll, through a pipe or with < FILE")
 	}
 	formatted, err := scrolls.Format(src, name)
 	if err != nil {

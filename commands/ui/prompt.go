@@ -15,6 +15,7 @@ import (
 	"golang.org/x/term"
 
 	"golem/commands/display"
+	"golem/internal/bounded"
 	"golem/internal/phrases"
 )
 
@@ -79,9 +80,12 @@ func drainInput(tty int) (last string, ended bool, err error) {
 	}
 }
 
+// maxLine limits an answer, or a line for the console.
+const maxLine = 16 << 20
+
 // readLine reads one line. To read several lines, pass the same *bufio.Reader each time.
 func readLine(ctx context.Context, r io.Reader) (string, error) {
-	return awaitLine(ctx, func() (string, error) { return bufio.NewReader(r).ReadString('\n') })
+	return awaitLine(ctx, func() (string, error) { return bounded.ReadLine(bufio.NewReader(r), maxLine) })
 }
 
 // awaitLine calls next in a goroutine, and waits for its result or for ctx to be cancelled. Cancelling leaks the

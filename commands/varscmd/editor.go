@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"golem/commands/ui"
+	"golem/internal/bounded"
 	"golem/internal/phrases"
 )
 
@@ -69,7 +70,7 @@ func (w *workCopy) remove() error {
 
 // read returns the text, which is empty if the editor has deleted the file.
 func (w *workCopy) read() ([]byte, error) {
-	text, err := os.ReadFile(w.path)
+	text, err := bounded.ReadFile(w.path, maxFileSize)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("read the edited text: %w", err)
 	}

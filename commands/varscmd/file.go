@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"golem/internal/bounded"
 	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/scrolls/agefile"
@@ -64,7 +65,7 @@ func (f *varFile) read() (err error) {
 	case !f.info.Mode().IsRegular():
 		return phrases.WithHint("it is not a regular file", "name a file of variables, like secrets.auto.vars.hcl")
 	case f.info.Size() > maxFileSize:
-		return fmt.Errorf("it is larger than %d MiB", maxFileSize>>20)
+		return bounded.TooLargeError(maxFileSize)
 	}
 	f.content, err = os.ReadFile(f.path)
 	return err

@@ -28,7 +28,7 @@ func (opts *options) readKeys(env *command.Env) (*keyring, error) {
 	if k.path == "" {
 		return k, nil
 	}
-	text, err := os.ReadFile(k.path)
+	text, err := agefile.ReadKeyFile(k.path)
 	if err != nil {
 		return nil, phrases.WrapWithHint(fmt.Errorf("read identity %s: %w", k.path, errors.Unwrap(err)), "check the path in --identity or GOLEM_IDENTITY")
 	}
@@ -73,7 +73,7 @@ func findRecipients(f *varFile) (*agefile.Recipients, error) {
 		if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
-		text, err := os.ReadFile(path)
+		text, err := agefile.ReadKeyFile(path)
 		if err != nil {
 			return nil, fmt.Errorf("read recipients %s: %w", path, errors.Unwrap(err))
 		}

@@ -14,6 +14,7 @@ import (
 	"filippo.io/age/armor"
 	"golang.org/x/crypto/ssh"
 
+	"golem/internal/bounded"
 	"golem/internal/pattern"
 )
 
@@ -135,3 +136,9 @@ func withoutArmor(src []byte) io.Reader {
 	}
 	return armor.NewReader(bytes.NewReader(withoutBOM(src)))
 }
+
+// maxKeyFile limits the size of an identity or a list of recipients.
+const maxKeyFile = 16 << 20
+
+// ReadKeyFile reads an identity or a list of recipients, which may be a pipe. Each error is a *fs.PathError.
+func ReadKeyFile(path string) ([]byte, error) { return bounded.ReadFile(path, maxKeyFile) }

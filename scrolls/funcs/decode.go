@@ -18,7 +18,7 @@ import (
 var (
 	jsonDecodeFunc = withNormalizedInput(stdlib.JSONDecodeFunc, checkJSONDepth)
 	csvDecodeFunc  = withNormalizedInput(stdlib.CSVDecodeFunc, normalizeCSV)
-	yamlDecodeFunc = withNormalizedInput(ctyyaml.YAMLDecodeFunc, quoteBooleanKeys)
+	yamlDecodeFunc = withNormalizedInput(ctyyaml.YAMLDecodeFunc, normalizeYAML)
 )
 
 // withNormalizedInput wraps a decoding function, so that normalize checks and rewrites its input first.
@@ -77,8 +77,9 @@ func checkJSONDepth(text string) (string, error) {
 	return text, nil
 }
 
-// quoteBooleanKeys quotes mapping keys like yes and on, which YAML 1.1 would otherwise read as booleans.
-func quoteBooleanKeys(text string) (string, error) {
+// normalizeYAML checks a document's limits. It quotes mapping keys like yes and on, which YAML 1.1 would otherwise read as
+// booleans.
+func normalizeYAML(text string) (string, error) {
 	var doc, more yaml.Node
 	in := yaml.NewDecoder(strings.NewReader(text))
 	err := in.Decode(&doc)
@@ -87,6 +88,9 @@ func quoteBooleanKeys(text string) (string, error) {
 	}
 	if err != nil && strings.Contains(err.Error(), "exceeded max depth") { // cty's YAML parser has no depth limit
 		return "", errTooDeep
+	}
+	if err := checkAliases(&doc); err != nil {
+		return "", err
 	}
 	if !errors.Is(err, io.EOF) || !quoteKeysInNode(&doc) {
 		return text, nil // cty's parser reports any syntax error

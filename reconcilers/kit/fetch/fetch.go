@@ -265,7 +265,7 @@ func withoutURL(err error) error {
 // roomFor refuses a download that its file system has no room for.
 func roomFor(dir string, size int64) error {
 	if size > maxDownload {
-		return fmt.Errorf("it has %s, more than golem downloads", phrases.BytesText(size))
+		return fmt.Errorf("it has %s, and golem downloads at most %d GiB", phrases.BytesText(size), maxDownload>>30)
 	}
 	if free, known := freeIn(dir); known && free < size {
 		text := fmt.Sprintf("it has %s, and only %s are free in %s", phrases.BytesText(size), phrases.BytesText(free), dir)

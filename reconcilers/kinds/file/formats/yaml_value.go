@@ -133,7 +133,7 @@ func yamlPlace(err error) error {
 // is nil, aliases are not expanded.
 func plainYAML(n *yaml.Node, left *int, within map[*yaml.Node]bool) (any, error) {
 	if *left--; *left < 0 {
-		return nil, &PlaceError{Line: n.Line, Column: n.Column, Why: "its aliases stand for more than golem reads"}
+		return nil, &PlaceError{Line: n.Line, Column: n.Column, Why: fmt.Sprintf("it has more than %d values, with all that its aliases stand for", maxNodes)}
 	}
 	switch n.Kind {
 	case yaml.DocumentNode:
