@@ -203,7 +203,7 @@ func TestLibrariesStayInTheirPackages(t *testing.T) {
 			"golem/commands/hostscmd", "golem/commands/varscmd",
 		}},
 		{"github.com/charmbracelet/lipgloss", []string{"golem/plan/layout"}},
-		{"github.com/hashicorp/hcl/v2", []string{"golem/scrolls", "golem/scrolls/syntax", "golem/scrolls/vartext", "golem/commands/lsp"}},
+		{"github.com/hashicorp/hcl/v2", []string{"golem/scrolls", "golem/scrolls/funcs", "golem/scrolls/syntax", "golem/scrolls/vartext", "golem/commands/lsp"}},
 		{"github.com/hashicorp/hcl-lang/schema", []string{"golem/commands/lsp"}},
 		{"github.com/creachadair/jrpc2", []string{"golem/commands/lsp"}},
 	}
