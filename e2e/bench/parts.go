@@ -51,6 +51,7 @@ func allParts(golem string) []part {
 		{"sandbox", sandboxTable},
 		{"image", hasNoWatch(imageTable)},
 		{"growth", hasNoWatch(func() (string, error) { return growthTable(golem) })},
+		{"collections", hasNoWatch(func() (string, error) { return collectionsTable(golem) })},
 		{"start", hasNoWatch(func() (string, error) { return startTable(golem) })},
 		{"booted", hasNoWatch(bootedTable)},
 		{"backup-memory", hasNoWatch(backupMemoryText)},
