@@ -334,7 +334,7 @@ func (pl *planner) selectGlyphs() {
 		if lineage, taken := others[g.Key]; taken {
 			pl.addDiagnostic(g, scrolls.Problem{
 				Summary: "Key belongs to another scroll",
-				Detail: string(g.Key) + ` is managed by the scroll "` + lineage + "\". Scrolls can share only " + phrases.AndList(scrolls.KindsThatScrollsShare) + ". " +
+				Detail: string(g.Key) + ` is managed by the scroll "` + lineage + "\". " + sharingRule() + " " +
 					"Remove it there first, or leave it out here. If that scroll only has a new name: " +
 					host.CommandText([]string{"golem", "state", "rename", lineage, pl.Lineage}),
 			}, nil)

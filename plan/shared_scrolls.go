@@ -34,7 +34,7 @@ func (pl *planner) viewSharedKeys() {
 		case a.Lineage == pl.Lineage:
 		case isListed[a.Key]:
 			continue
-		case isDeclared[a.Key] && slices.Contains(scrolls.KindsThatScrollsShare, a.Glyph.Kind):
+		case isDeclared[a.Key] && port.KindOf(a.Glyph.Kind).SharedByScrolls:
 			a = pl.snap.SeenBy(a, pl.Lineage)
 		}
 		all, isListed[a.Key] = append(all, a), true
@@ -164,4 +164,12 @@ func (s *Share) describeHolderChange(op state.Op, others string) {
 		c.Reason = port.JoinReasons(c.Reason, reason)
 	}
 	c.Op, c.There, c.SaysAdopted = op, op == state.Install, true
+}
+
+func sharingRule() string {
+	var kinds []scrolls.Kind
+	for _, kind := range port.Kinds() {
+		kinds = append(kinds, kind.Kind)
+	}
+	return scrolls.SharingRule(kinds)
 }

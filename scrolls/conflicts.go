@@ -3,11 +3,8 @@ package scrolls
 import (
 	"fmt"
 	"maps"
-	"slices"
 
 	"github.com/hashicorp/hcl/v2"
-
-	"golem/internal/phrases"
 )
 
 // A declaration is a glyph with its scroll.
@@ -18,9 +15,10 @@ type declaration struct {
 
 // A conflictFinder compares the scrolls of one host, in the order of their list.
 type conflictFinder struct {
-	kinds   kindIndex
-	matters func(*Scroll) bool
-	byKey   map[Key][]declaration
+	kinds       kindIndex
+	sharingRule string
+	matters     func(*Scroll) bool
+	byKey       map[Key][]declaration
 	// wholes and edits have the first glyph that declares all of a path, and the first that edits the file there.
 	wholes, edits map[string]declaration
 	isReported    map[[2]Place]bool
@@ -31,7 +29,7 @@ type conflictFinder struct {
 // A conflict counts only if matters accepts one of its two scrolls.
 func Conflicts(kinds []Kind, all []*Scroll, matters func(*Scroll) bool) *Diagnostics {
 	f := &conflictFinder{
-		kinds: indexKinds(kinds), matters: matters, byKey: map[Key][]declaration{}, wholes: map[string]declaration{}, edits: map[string]declaration{},
+		kinds: indexKinds(kinds), sharingRule: SharingRule(kinds), matters: matters, byKey: map[Key][]declaration{}, wholes: map[string]declaration{}, edits: map[string]declaration{},
 		isReported: map[[2]Place]bool{},
 	}
 	for _, s := range all {
@@ -51,8 +49,8 @@ func (f *conflictFinder) checkKey(d declaration) {
 			continue
 		}
 		both := fmt.Sprintf("The scrolls %q and %q both declare %s.", other.scroll.Name, d.scroll.Name, d.Key)
-		if !slices.Contains(KindsThatScrollsShare, d.Kind) {
-			f.report(d, other, "Scrolls declare the same key", both+" Scrolls can share only "+phrases.AndList(KindsThatScrollsShare)+". Remove one of the two.")
+		if !f.kinds[d.Kind].SharedByScrolls {
+			f.report(d, other, "Scrolls declare the same key", both+" "+f.sharingRule+" Remove one of the two.")
 		} else if _, how, isFound := f.kinds[d.Kind].findContradiction(d.Glyph, other.Glyph); isFound {
 			f.report(d, other, "Scrolls contradict each other", both+" "+how)
 		}
@@ -68,7 +66,7 @@ func (f *conflictFinder) checkPath(d declaration) {
 	whole, edit := f.wholes[path], f.edits[path]
 	switch {
 	case !isWhole:
-		if isEdit := d.Kind != "directory"; isEdit && edit.Glyph == nil { // a recursive directory only sets modes and owners
+		if edit.Glyph == nil {
 			f.edits[path] = d
 		}
 	case whole.Glyph != nil:
@@ -77,7 +75,7 @@ func (f *conflictFinder) checkPath(d declaration) {
 				whole.Kind, whole.scroll.Name, d.Kind, d.scroll.Name, path))
 		}
 	default:
-		if f.wholes[path] = d; edit.Glyph != nil && edit.scroll != d.scroll {
+		if f.wholes[path] = d; edit.Glyph != nil && edit.scroll != d.scroll && edit.Kind != d.Kind { // a directory's recursive form is no edit
 			f.report(d, edit, "File is edited before it is declared", fmt.Sprintf("The scroll %q edits %q, and the later scroll %q declares all of it. Move the %s to that scroll, or to a later one.",
 				edit.scroll.Name, path, d.scroll.Name, edit.Kind))
 		}

@@ -25,6 +25,8 @@ type Kind struct {
 	Renames bool
 	// Combines lets leaves that share a key set different attributes. Otherwise they must declare the same content.
 	Combines bool
+	// SharedByScrolls lets several scrolls of a host declare one key.
+	SharedByScrolls bool
 	// NoAdopt, if set, forbids adopting this kind. It is the error message, and should name an alternative.
 	NoAdopt string
 	Attrs   []Attr

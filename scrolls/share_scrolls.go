@@ -3,13 +3,23 @@ package scrolls
 import (
 	"cmp"
 	"slices"
+
+	"golem/internal/phrases"
 )
 
 // Several scrolls on a host may declare the same key (ADR 0134). A merged glyph is always written from the view of one
 // scroll: its shares have no Scroll, and those of the other scrolls have one.
 
-// KindsThatScrollsShare lists the kinds whose keys several scrolls may declare.
-var KindsThatScrollsShare = []string{"apt", "dnf", "service", "file", "directory", "dataset", "line", "entry", "region"}
+// SharingRule returns the sentence that names the kinds whose keys several scrolls may declare.
+func SharingRule(kinds []Kind) string {
+	var names []string
+	for _, kind := range kinds {
+		if kind.SharedByScrolls {
+			names = append(names, kind.Name)
+		}
+	}
+	return "Scrolls can share only " + phrases.AndList(slices.Sorted(slices.Values(names))) + "."
+}
 
 // IsOwn reports whether a leaf of the glyph's own scroll still declares the share.
 func (share Share) IsOwn() bool { return !share.Gone && share.Scroll == 0 }

@@ -19,7 +19,6 @@ var namedKinds = map[string]string{
 	"apply/revisions/past_runs.go": "git",
 	"apply/report_undo.go":         "command",
 	"plan/doubts_unmatched.go":     "directory",
-	"plan/shared_scrolls.go":       "apt dnf service file directory dataset",
 	"plan/warnings.go":             "file process container",
 }
 

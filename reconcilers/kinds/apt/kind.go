@@ -23,7 +23,7 @@ const KindName = "apt"
 var Kind = port.Kind{
 	Sort: port.PackageSort, Floats: true, Serves: true, Traced: true,
 	Kind: scrolls.Kind{
-		Name: KindName, Version: 1, LabelAttr: "name", Combines: true,
+		Name: KindName, Version: 1, LabelAttr: "name", Combines: true, SharedByScrolls: true,
 		Doc: "A Debian package. An installed package stays as it is, and counts as manually installed while it is in the " +
 			"scroll. A missing package is installed with its dependencies. When you remove the glyph from the scroll, golem " +
 			"removes a package that it installed, with the dependencies that nothing else needs. A package that was there " +

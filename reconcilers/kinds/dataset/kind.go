@@ -27,7 +27,7 @@ var list = cty.List(cty.String)
 var Kind = port.Kind{
 	Sort: "dataset", Traced: true, UsesServices: true, Succeeds: succeeds,
 	Kind: scrolls.Kind{
-		Name: "dataset", Version: 1, LabelAttr: "name",
+		Name: "dataset", Version: 1, SharedByScrolls: true, LabelAttr: "name",
 		Doc: "Data that the module `restic` backs up. On a host that restores, this step fills it, so write it after the data's " +
 			"accounts and directories, and before any start. Otherwise it changes no data, and only writes `/etc/golem-restic.d/NAME`. " +
 			"When you remove the glyph from the scroll, the data stays, and later backups lack it.",

@@ -39,7 +39,7 @@ const (
 var Kind = port.Kind{
 	Sort: Sort, Floats: true, Serves: true, Traced: true,
 	Kind: scrolls.Kind{
-		Name: kindName, Version: 1, LabelAttr: "name", Combines: true,
+		Name: kindName, Version: 1, LabelAttr: "name", Combines: true, SharedByScrolls: true,
 		Doc: "An RPM package, on a host with dnf 4. An installed package stays as it is, and does not count as a dependency while it " +
 			"is in the scroll. A missing package is installed with its dependencies. When you remove the glyph from the scroll, golem " +
 			"removes a package that it installed, with the dependencies that nothing else needs. A package that was there before golem " +

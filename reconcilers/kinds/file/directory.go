@@ -25,7 +25,7 @@ var DirectoryKind = port.Kind{
 }
 
 var directoryWords = scrolls.Kind{
-	Name: "directory", Version: 1, LabelAttr: "path", Combines: true, ReadsIfAbsent: []string{"path", "purge"},
+	Name: "directory", Version: 1, SharedByScrolls: true, LabelAttr: "path", Combines: true, ReadsIfAbsent: []string{"path", "purge"},
 	Doc: "A directory, and with `recursive` the owners and modes of all that is beneath it. " +
 		"Directories that the system needs, like `/root`, can get a mode, an owner and a " +
 		"group; golem neither creates nor removes them. With `ensure = \"absent\"`, golem removes an empty directory. With " +

@@ -23,7 +23,7 @@ var FileKind = port.Kind{
 }
 
 var fileWords = scrolls.Kind{
-	Name: "file", Version: 1, LabelAttr: "path", ReadsIfAbsent: []string{"path", "sensitive", "diff"},
+	Name: "file", Version: 1, SharedByScrolls: true, LabelAttr: "path", ReadsIfAbsent: []string{"path", "sensitive", "diff"},
 	Doc: "A regular file with this content. golem first keeps the original with everything that belongs to it: content, type, " +
 		"mode, owner, group, extended attributes, ACLs, flags, modification time, or a link's target.\n\n" +
 		"A link at the path is replaced, unless `follow` is set. Without content, golem sets only the `mode`, `owner` or " +

@@ -28,7 +28,7 @@ func formOf(a scrolls.Attrs) *port.Kind {
 
 // words declares the arguments of a service.
 var words = scrolls.Kind{
-	Name: "service", Version: 1, LabelAttr: "unit", Combines: true,
+	Name: "service", Version: 1, SharedByScrolls: true, LabelAttr: "unit", Combines: true,
 	Doc: "The state of an existing systemd unit: from a package, from a file in the same scroll, or your own. golem records " +
 		"the unit's original state before it first changes it. Without `state`, golem only reloads or restarts the unit " +
 		"while it runs, and starts it again if that takes it down. If systemd cannot load a unit whose file the scroll writes, and that unit runs " +

@@ -16,7 +16,7 @@ import (
 var EntryKind = port.Kind{
 	Sort: port.PathSort, Traced: true,
 	Kind: scrolls.Kind{
-		Name: "entry", Version: 1,
+		Name: "entry", Version: 1, SharedByScrolls: true,
 		Doc: "One key, or one member of a list, in a structured file that is also edited by others: JSON (with or without " +
 			"comments), YAML, TOML, INI, env files, and keyword files like `sshd_config`. golem changes only the bytes of that " +
 			"key. Comments, order, indentation and the spelling of everything else stay, and new text looks like its neighbours. " +

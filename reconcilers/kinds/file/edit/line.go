@@ -20,7 +20,7 @@ import (
 var LineKind = port.Kind{
 	Sort: port.PathSort, Traced: true,
 	Kind: scrolls.Kind{
-		Name: "line", Version: 1,
+		Name: "line", Version: 1, SharedByScrolls: true,
 		Doc: "One line in a file that is also edited by others. golem adds the line if the file does not have it: at the end, or " +
 			"where `before` or `after` says, with the same line ending as its neighbours. With both, the line must be between " +
 			"those two. With `match`, it replaces the line that matches, and is added only if none does. `ensure = \"absent\"` " +

@@ -18,7 +18,7 @@ import (
 var RegionKind = port.Kind{
 	Sort: port.PathSort, Traced: true,
 	Kind: scrolls.Kind{
-		Name: "region", Renames: true, Version: 1, LabelAttr: "name", Divided: true,
+		Name: "region", Renames: true, Version: 1, SharedByScrolls: true, LabelAttr: "name", Divided: true,
 		Doc: "A block of lines in a file that is also edited by others. Two lines mark the block: `# BEGIN golem NAME` and `# END " +
 			"golem NAME`. golem adds it at the end, or where `before` or `after` says, with the same line ending as its " +
 			"neighbours. golem takes over an existing block with the same markers, and keeps its original content. golem refuses " +
