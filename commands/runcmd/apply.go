@@ -26,6 +26,7 @@ import (
 	"golem/commands/load"
 	"golem/plan"
 	"golem/reconcilers/port"
+	"golem/scrolls"
 )
 
 // runOptions holds the flags of the commands that change the host.
@@ -169,7 +170,10 @@ func (r *runner) apply(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(r.planner.loader.List().Mistake(), r.checkLostEntry(g.desiredScroll())); err != nil {
+	if unread := r.planner.loader.List().Unread(); r.opts.step != nil && unread != "" && !scrolls.IsSameFile(unread, r.opts.step.Path) {
+		return errOtherScrollUnread
+	}
+	if err := r.checkLostEntry(g.desiredScroll()); err != nil {
 		return err
 	}
 	if r.shared, err = findInherited(r.env, g); err != nil {

@@ -48,6 +48,9 @@ func newRunner(env *command.Env, opts *runOptions) *runner {
 // unattended failure to the on_failure hook. Both steps are skipped if a pause stopped the run.
 func (r *runner) supervise(ctx context.Context, run func(context.Context) error) error {
 	err := r.runUnlessPaused(ctx, run)
+	if errors.Is(err, errOtherScrollUnread) { // that scroll's step reports the failure
+		return err
+	}
 	_ = r.env.UI.WarnIfPrintFailed(r.printErrorLine(err))
 	if !errors.As(err, new(command.PausedError)) {
 		r.writeStamp(ctx, err)

@@ -14,6 +14,7 @@ import (
 	"golem/commands/fleet/rollout"
 	"golem/commands/load"
 	"golem/internal/phrases"
+	"golem/scrolls"
 	"golem/state"
 )
 
@@ -154,10 +155,17 @@ func (run *severalRun) Plan(ctx context.Context, s *step, earlier []*step) {
 // Apply implements rollout.Scrolls. A run on this host always plans anew, and approval.showAndAsk compares the plans.
 func (run *severalRun) Apply(ctx context.Context, s *step, _ bool) {
 	s.earlier, s.state = nil, rollout.Stopped
-	if run.do(ctx, s, run.apply) == nil {
+	switch err := run.do(ctx, s, run.apply); {
+	case err == nil:
 		s.state = rollout.Settled
+	case errors.Is(err, errOtherScrollUnread):
+		s.state = rollout.Planned
+		run.Apply(ctx, run.steps[slices.IndexFunc(run.steps, func(other *step) bool { return scrolls.IsSameFile(other.Path, run.loader.List().Unread()) })], false)
 	}
 }
+
+// errOtherScrollUnread keeps a step from changing the host, because another step is going to fail on a mistake in its scroll.
+var errOtherScrollUnread = errors.New("another scroll of the host has a mistake")
 
 // do calls work as if the command line named the step's scroll, and prints any error.
 func (run *severalRun) do(ctx context.Context, s *step, work func(context.Context, *step) error) error {
@@ -181,7 +189,7 @@ func (run *severalRun) do(ctx context.Context, s *step, work func(context.Contex
 		run.env.UI.Warn("golem: ", sentence)
 	}
 	switch code, isCode := errors.AsType[command.ExitCode](err); {
-	case err == nil:
+	case err == nil, errors.Is(err, errOtherScrollUnread):
 	case isCode:
 		s.code = code
 	case errors.As(err, new(*command.UsageError)), command.ExitCodeOf(err) == command.ExitInterrupted:

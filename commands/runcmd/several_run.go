@@ -132,7 +132,11 @@ func (run *severalRun) warnOfSkipped() (isWhole bool) {
 		return true
 	}
 	text := "skipped " + phrases.AndList(skipped)
-	switch first := run.steps[slices.IndexFunc(run.steps, func(s *step) bool { return s.state != rollout.Settled })]; {
+	at := slices.IndexFunc(run.steps, func(s *step) bool { return s.state == rollout.Stopped })
+	if at < 0 {
+		at = slices.IndexFunc(run.steps, func(s *step) bool { return s.state != rollout.Settled })
+	}
+	switch first := run.steps[at]; {
 	case first.state == rollout.Stopped:
 		text += ", because " + first.name() + " is not done"
 	case first.state == rollout.Waiting && first.planFile != "":

@@ -129,9 +129,7 @@ func (h *Host) Expect(commit string, isAncestor func(older, newer string) bool) 
 				why = "the inventory does not name it for the host"
 			}
 			h.Scrolls[i].isNotCompared = true
-			if !s.isStray {
-				h.AddProblem(Note, s.Name, "not compared, because "+why, "")
-			}
+			h.AddProblem(Note, s.Name, "not compared, because "+why, "")
 		}
 	}
 	for _, s := range compared {

@@ -64,11 +64,11 @@ func TestAfterAScrollWithAMistakeThePlanBlamesNoLaterOneThatNeedsIt(t *testing.T
 func TestAReportCallsNoScrollWithAMistakeNotReached(t *testing.T) {
 	w := way{waitingLayers(t), true}
 	for _, c := range []struct{ typo, command, rows string }{
-		{"app/typo.hcl", "plan", "common planned 2 - web1 role planned 0 - web1 app failed"},
+		{"app/typo.hcl", "plan", "web1 common planned 2 - web1 role planned 0 - web1 app failed"},
 		{"role/typo.hcl", "apply " + yes, "web1 role failed"},
 	} {
 		w.files(c.typo, `fiel "/etc/x" {}`)
 		w.files("out.json", w.Finish(w.command(strings.Fields(c.command+" --json")...)).Stdout)
-		harness.SaysAll(t, w.run(3, "report", "out.json"), "web1 common", c.rows, `There is no kind "fiel"`)
+		harness.SaysAll(t, w.run(3, "report", "out.json"), c.rows, `There is no kind "fiel"`)
 	}
 }

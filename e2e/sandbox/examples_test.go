@@ -76,9 +76,9 @@ systemd-run --quiet git daemon --export-all --base-path=/srv/git`)
 func TestEveryModuleIsInAnExampleOrInOtherModules(t *testing.T) {
 	modules, err := os.ReadDir(machine.ModulesDir)
 	harness.NoError(t, err)
-	used := otherModules + harness.ReadPage(t, "../../examples/server/scroll.hcl")
+	used := otherModules + harness.ReadPage(t, "../../examples/server/scroll.hcl") + harness.ReadPage(t, "../../examples/fleet/lb/main.hcl")
 	for _, module := range modules {
-		if module.IsDir() && !strings.Contains(used, `"./modules/`+module.Name()+`"`) {
+		if module.IsDir() && !strings.Contains(used, `./modules/`+module.Name()+`"`) {
 			t.Errorf("golem test never tries the module %s", module.Name())
 		}
 	}

@@ -45,7 +45,7 @@ type List struct {
 	isLoaded bool
 	loadedAt time.Time // when the loads of the unused scrolls began, or zero
 	conflict error
-	mistake  error // of the first scroll in the run that does not load
+	unread   string // the path of the first scroll in the run that does not load
 }
 
 // An entry is one scroll of a List.
@@ -142,12 +142,12 @@ func (l *List) LoadLeaver(name string, o scrolls.Options) (*scrolls.Scroll, erro
 	return s, nil
 }
 
-// Mistake returns the error of the first scroll in the run that loads neither with the host nor without. l may be nil.
-func (l *List) Mistake() error {
+// Unread returns the path of the first scroll in the run that loads neither with the host nor without, or "". l may be nil.
+func (l *List) Unread() string {
 	if l == nil {
-		return nil
+		return ""
 	}
-	return l.mistake
+	return l.unread
 }
 
 // NoteChange tells the List that a run may have changed the host, so that each scroll must be loaded anew. l may be nil.
@@ -194,8 +194,8 @@ func (l *List) loadAll(o scrolls.Options) error {
 		if s != nil {
 			loaded, isInRun[s] = append(loaded, s), isSelected
 		}
-		if e.outline.IsInRun = isSelected; isSelected {
-			l.mistake = cmp.Or(l.mistake, err)
+		if e.outline.IsInRun = isSelected; isSelected && err != nil {
+			l.unread = cmp.Or(l.unread, e.path)
 		}
 	}
 	if found := scrolls.Conflicts(o.Kinds, loaded, func(s *scrolls.Scroll) bool { return isInRun[s] }); found != nil {
