@@ -38,13 +38,13 @@ func TestAUnitThatOnlyABootRestartsGetsNoTriggerAsItsCure(t *testing.T) {
 
 func TestOnlyALaterCommandThatReloadsOrNamesTheServiceMayLoadAFile(t *testing.T) {
 	p := Pending{Unit: "shop.service", At: 2}
-	for c, want := range map[command]bool{
+	for c, want := range map[*command]bool{
 		{at: 3, line: "systemctl reload shop"}: true,
 		{at: 3, line: "pkill -USR1 shop"}:      true,
 		{at: 1, line: "systemctl reload shop"}: false,
 		{at: 3, line: "touch /tmp/done"}:       false,
 	} {
-		if got := p.mayBeLoadedBy(c); got != want {
+		if got := p.mayBeLoadedBy(*c); got != want {
 			t.Errorf("%+v: %t", c, got)
 		}
 	}
