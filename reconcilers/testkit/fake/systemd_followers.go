@@ -10,6 +10,7 @@ import (
 func (s *Systemd) restart(m *memory, name string) Answer {
 	ran := slices.DeleteFunc(slices.Sorted(maps.Keys(m.Lives)), func(id string) bool { return id == name || !m.Lives[id].up() })
 	s.stop(m, name)
+	s.withdraw(m, name) // systemd passes the restart on even if the unit is down
 	along := slices.DeleteFunc(ran, func(id string) bool { return m.Lives[id].up() })
 	a := s.start(m, name)
 	if a.Code == 0 {
