@@ -104,6 +104,7 @@ func ServiceIn(cgroups string) string {
 type Stat struct {
 	Name            string
 	IsZombie        bool
+	IsAsleep        bool // it waits for an event, and is neither stopped nor waiting for the disk
 	Parent, Session int
 	// StartedAt is the machine's uptime when the process started.
 	StartedAt time.Duration
@@ -129,8 +130,8 @@ func ParseStat(text string) (stat Stat, isValid bool) {
 		return n
 	}
 	return Stat{
-		Name: text[open+1 : closed], IsZombie: fields[state] == "Z", Parent: number(parent), Session: number(session),
-		StartedAt: time.Duration(number(startTime)) * tick,
+		Name: text[open+1 : closed], IsZombie: fields[state] == "Z", IsAsleep: fields[state] == "S",
+		Parent: number(parent), Session: number(session), StartedAt: time.Duration(number(startTime)) * tick,
 	}, true
 }
 

@@ -10,7 +10,7 @@ import (
 
 func TestANameWithSpacesAndParenthesesShiftsNoField(t *testing.T) {
 	got, isValid := ParseStat("7 (a) Z (b) S 3 7 5 0 -1 4194560 1 0 0 0 0 0 0 0 20 0 1 0 250 1000 1\n")
-	if want := (Stat{Name: "a) Z (b", Parent: 3, Session: 5, StartedAt: 2500 * time.Millisecond}); !isValid || got != want {
+	if want := (Stat{Name: "a) Z (b", IsAsleep: true, Parent: 3, Session: 5, StartedAt: 2500 * time.Millisecond}); !isValid || got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 	for _, text := range []string{"", "7 (cut) S 3"} {
