@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"golem/reconcilers/host"
@@ -24,6 +25,7 @@ type retrier struct {
 	policy       scrolls.Retry
 	isExplicit   bool      // the scroll or the host has a retry block
 	firstFailure time.Time // zero until an operation of the leaf fails
+	deaths       []string  // the ways in which the leaf's units have died
 	// makeRoom is checkpointSweeper.makeRoomAfter. It is nil in a recovery, and while data moves.
 	makeRoom func(failure error) bool
 }
@@ -42,6 +44,22 @@ func (r *retrier) usePolicy(w *port.World, leaf string, policy scrolls.Policy) {
 	}
 	w.Timeout, w.UpTime = cmp.Or(policy.Timeout, scrolls.BuiltinPolicy.Timeout), policy.UpTime()
 	r.leaf, r.policy, r.isExplicit, r.firstFailure = leaf, policy.Retry, policy.SetsRetry, time.Time{}
+	r.deaths = nil
+}
+
+// repeatsDeath records a unit's death, and reports whether the unit has died in that way before. A death at the start and one
+// in the watch count together. The count then begins anew, for the undo.
+func (r *retrier) repeatsDeath(failure error) bool {
+	death := systemd.Death(failure)
+	if death == "" {
+		return false
+	}
+	if slices.Contains(r.deaths, death) {
+		r.deaths = nil
+		return true
+	}
+	r.deaths = append(slices.Clip(r.deaths), death)
+	return false
 }
 
 // run calls attempt() until it succeeds, fails permanently, or exhausts the policy, and calls cleanUp() before each
@@ -95,6 +113,9 @@ func (r *retrier) run(ctx context.Context, leaf string, attempt func() (scrolls.
 				return tries, err
 			}
 			continue
+		}
+		if !r.isExplicit && r.repeatsDeath(last) {
+			return tries, err
 		}
 		if r.firstFailure.IsZero() {
 			r.firstFailure = now

@@ -105,7 +105,7 @@ func TestAUnitThatDiesFailsOnlyItsLeafAndTheLeavesAfterAFailureGoOneAtATime(t *t
 	leaves[3].Needs = []string{"w0"}
 	r := h.run(leaves...)
 	wantOutcomes(t, r, "settled", "rolled_back", "settled", "settled", "settled")
-	if r.Leaves[1].Attempts != 5 || len(h.timesOf("restart -- w2.service")) != 1 {
+	if r.Leaves[1].Attempts != 2 || len(h.timesOf("restart -- w2.service")) != 1 {
 		t.Errorf("w1 has %d attempts, and w2 is restarted at %v", r.Leaves[1].Attempts, h.timesOf("restart -- w2.service"))
 	}
 	if h.when("w3", "leaf_started") < h.when("w2", "leaf_ended") || h.when("w4", "leaf_started") != h.when("w3", "leaf_started")+oneWatch {

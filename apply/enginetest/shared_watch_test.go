@@ -111,7 +111,7 @@ func TestLateTriggersShareOneWatchAndFailAlone(t *testing.T) {
 
 	h.Ctl("start", "dies.service")
 	wantOutcomes(t, h.run(leaves("3", "web docker", "plain dies")...), "settled", "kept", "settled")
-	if due := h.Snapshot(t).Due; len(due) != 1 || due[0].Name != "service:dies.service restart" || len(h.timesOf("restart -- dies.service")) != 5 {
+	if due := h.Snapshot(t).Due; len(due) != 1 || due[0].Name != "service:dies.service restart" || len(h.timesOf("restart -- dies.service")) != 2 {
 		t.Errorf("due are %+v, after restarts at %v", due, h.timesOf("restart -- dies.service"))
 	}
 }

@@ -97,7 +97,7 @@ func TestAUnitThatGoesDownLaterIsRetriedAndFailsItsOwnGlyph(t *testing.T) {
 	for name, probeFrom := range map[string]time.Duration{"the check passes": 0, "the check fails, too": time.Hour} {
 		h := newWatchedHost(t)
 		h.probeFrom = probeFrom
-		r := h.run(t, steadyPolicy(nil), "/fake/dies", applytest.CommandCheck("probe"))
+		r := h.run(t, steadyPolicy(func(p *scrolls.Policy) { p.SetsRetry = true }), "/fake/dies", applytest.CommandCheck("probe"))
 		failures := applytest.Failures(r)
 		if r.Outcome != apply.RolledBack || len(failures) != 1 || failures[0].Key != "service:one.service" || len(h.ran["systemctl start -- one.service"]) != 6 {
 			t.Errorf("%s: %s after starts at %v: %+v", name, r.Outcome, h.ran["systemctl start -- one.service"], failures)

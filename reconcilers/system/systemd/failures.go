@@ -16,3 +16,27 @@ func LostItsPort(err error) bool {
 	failed, isOfUnit := errors.AsType[*Error](err)
 	return isOfUnit && failed.LostItsPort()
 }
+
+// Death returns the way in which a service has died after golem started or reloaded it, with the service's name. It is "" for any
+// other error.
+func Death(err error) string {
+	if failed, isOfUnit := errors.AsType[*Error](err); isOfUnit && failed.death != "" {
+		return failed.Unit + ": " + failed.death
+	}
+	return ""
+}
+
+// deathOf describes the end of a service that has failed in an action or in its watch, or returns "". A service that is only
+// slow has not died, and a check starts none.
+func deathOf(verb string, u *Unit, wasWatched bool) string {
+	isAction := verb == "start" || verb == "restart" || verb == "reload"
+	switch {
+	case !isAction || u.Suffix() != "service" || u.Result == "timeout":
+		return ""
+	case u.Loops() || u.Active == "failed" || u.Active == "inactive":
+		return resultText(u)
+	case wasWatched && u.Restarts > 0: // systemd has started it again, and forgotten the result
+		return "it ends again and again"
+	}
+	return ""
+}

@@ -252,6 +252,8 @@ type Error struct {
 	Lines      []string // the last lines of the unit's log
 	Err        error    // the reason, in words for people
 	Cause      error    // the error of the command that failed; nil if none did
+
+	death string // see Death
 }
 
 func (e *Error) Error() string {
@@ -320,6 +322,7 @@ func (m *Manager) Explain(ctx context.Context, w *port.World, verb, id string, c
 	isDown := false
 	if u, err := m.Find(ctx, w, id); err == nil {
 		e.Result, isDown = resultText(u), !u.Running() || u.Restarts > 0
+		e.death = deathOf(verb, u, e.Cause == nil)
 	}
 	e.Lines = m.lastLog(ctx, w, verb, id)
 	if taken := findTakenPort(w.Host, slices.Concat(e.Lines, newFileLines(w.Host, e.Unit))); taken != nil {
