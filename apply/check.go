@@ -12,20 +12,27 @@ import (
 )
 
 // A check must judge the new server, but old workers and caches go on answering for a while after a change. So a pass
-// counts only if golem has asked after the leaf's watch, and after the leaf's lastChanges are stays_up old.
+// counts only if golem has asked after the leaf's watch, and after the leaf's lastChanges are stays_up old. A file
+// whose server has loaded it and settled needs no such wait.
 
 // lastChanges has the times of a leaf's newest changes that no watch covers.
 type lastChanges struct {
-	start time.Time // a program has started or restarted a server; this delays every check
-	other time.Time // this delays only the checks over the network
+	start time.Time            // a program has started or restarted a server; this delays every check
+	other time.Time            // this delays only the checks over the network
+	files map[string]time.Time // like other, for each path
 }
 
 // recordChanges records the time of applied turns, unless their kind watches by itself.
 func (x *executor) recordChanges(leaf string, turns []*port.Turn) {
 	for _, t := range turns {
 		kind := port.TraitsOf(keyOfTurn(t).Kind())
-		if (t.Acts || t.Deferred != nil) && !kind.WatchesStarts {
-			x.recordChange(leaf, kind.Images != nil || slices.ContainsFunc(t.Units, loadsSettings))
+		startsServer := kind.Images != nil || slices.ContainsFunc(t.Units, loadsSettings)
+		switch {
+		case (!t.Acts && t.Deferred == nil) || kind.WatchesStarts:
+		case t.Sort == port.PathSort && !startsServer:
+			x.recordFileChange(leaf, t.Resource)
+		default:
+			x.recordChange(leaf, startsServer)
 		}
 	}
 }
@@ -45,12 +52,34 @@ func (x *executor) recordChange(leaf string, startsServer bool) {
 	x.lastChanges[leaf] = last
 }
 
+func (x *executor) recordFileChange(leaf, file string) {
+	if x.skipsCacheWait {
+		return
+	}
+	last := x.lastChanges[leaf]
+	if last.files == nil {
+		last.files = map[string]time.Time{}
+	}
+	last.files[file], x.lastChanges[leaf] = x.record.now(), last
+}
+
+// lastCachedChange returns the time of a leaf's newest change that a cache may hide from a check over the network.
+func (x *executor) lastCachedChange(leaf string) time.Time {
+	newest := x.lastChanges[leaf].other
+	for file, at := range x.lastChanges[leaf].files {
+		if at.After(newest) && !x.monitor.IsServed(file) {
+			newest = at
+		}
+	}
+	return newest
+}
+
 // timeUntilFresh returns how long an old server or a cache may still answer one of some checks.
 func (x *executor) timeUntilFresh(all []plan.Check) (left time.Duration) {
 	for _, c := range all {
 		changed := x.lastChanges[c.Leaf].start
 		if checks.AsksNetwork(c.Glyph) {
-			changed = x.lastChanges[c.Leaf].other
+			changed = x.lastCachedChange(c.Leaf)
 		}
 		if !changed.IsZero() {
 			left = max(left, x.world.UpTime-x.record.now().Sub(changed))
@@ -109,9 +138,9 @@ func (x *executor) dueChecks(leaves []string) (due []plan.Check) {
 
 // useRetryOf gives a group the attempts and the timeout of one of its leaves. The group keeps its longest watch.
 func (x *executor) useRetryOf(leaf string) {
-	upTime := x.world.UpTime
+	upTime, inFull := x.world.UpTime, x.world.WatchesInFull
 	x.retrier.usePolicy(x.world, leaf, x.policyOf(leaf))
-	x.world.UpTime = upTime
+	x.world.UpTime, x.world.WatchesInFull = upTime, inFull
 }
 
 // lookEarly uses the time of the watch, and never fails the leaf. It runs the checks that watch a unit, and returns those

@@ -217,6 +217,7 @@ func (g *leafGroup) verify(ctx context.Context) error {
 	x := g.x
 	longest := slices.MaxFunc(g.written, func(a, b writtenLeaf) int { return cmp.Compare(a.leaf.Policy.UpTime(), b.leaf.Policy.UpTime()) })
 	x.world.UpTime = longest.leaf.Policy.UpTime()
+	x.world.WatchesInFull = slices.ContainsFunc(g.written, func(w writtenLeaf) bool { return w.leaf.Policy.SetsUpTime() })
 	x.monitor.BeginLeaf()
 	x.beginUnitWatch(g.leaves[0].Policy)
 	var paths []string

@@ -31,6 +31,7 @@ type savedState struct {
 type lentState struct {
 	started                  *port.StartedUnits
 	timeout, upTime          time.Duration
+	watchesInFull            bool
 	neededBy                 []string
 	unitFiles, userUnitFiles []string
 }
@@ -48,6 +49,7 @@ func (x *executor) swapState(s *savedState) {
 	w.Started, lent.started = lent.started, w.Started
 	w.Timeout, lent.timeout = lent.timeout, w.Timeout
 	w.UpTime, lent.upTime = lent.upTime, w.UpTime
+	w.WatchesInFull, lent.watchesInFull = lent.watchesInFull, w.WatchesInFull
 	swap(&w.NeededBy, &lent.neededBy)
 	swap(&w.Host.UnitFiles, &lent.unitFiles)
 	swap(&w.Host.UserUnitFiles, &lent.userUnitFiles)

@@ -14,7 +14,7 @@ func TestALeafThatIsSetAsideSharesNoFieldWithTheNextOne(t *testing.T) {
 	defer x.world.Close()
 	own := &savedState{
 		leaf: leafState{isRefiring: true},
-		lent: lentState{&port.StartedUnits{}, time.Second, time.Minute, []string{"leaf"}, []string{"system"}, []string{"user"}},
+		lent: lentState{&port.StartedUnits{}, time.Second, time.Minute, true, []string{"leaf"}, []string{"system"}, []string{"user"}},
 	}
 	want := *own
 	x.world.Timeout, x.world.UpTime = 0, 0

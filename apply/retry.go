@@ -43,6 +43,7 @@ func (r *retrier) usePolicy(w *port.World, leaf string, policy scrolls.Policy) {
 		policy.Retry = scrolls.BuiltinPolicy.Retry
 	}
 	w.Timeout, w.UpTime = cmp.Or(policy.Timeout, scrolls.BuiltinPolicy.Timeout), policy.UpTime()
+	w.WatchesInFull = policy.SetsUpTime()
 	r.leaf, r.policy, r.isExplicit, r.firstFailure = leaf, policy.Retry, policy.SetsRetry, time.Time{}
 	r.deaths = nil
 }

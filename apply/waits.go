@@ -65,6 +65,10 @@ func (s *scheduler) awaitStarted(ctx context.Context, w *port.World, waited time
 		defer systemd.System.AnnounceWatch(w, w.Started.Units)()
 	}
 	t.units, t.down = w.Started.Units, port.DownUnit{}
+	waited, err := systemd.System.AwaitSettled(ctx, w, t.units, waited, s.sleep)
+	if err != nil {
+		return t.units[0], err
+	}
 	t.Watch(s.now()-waited, w.UpTime)
 	if err := s.suspend(ctx); err != nil {
 		return t.units[0], err

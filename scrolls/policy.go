@@ -34,6 +34,9 @@ const builtinUpTime = 3 * time.Second
 // UpTime returns how long a unit must stay up after golem started, restarted or reloaded it.
 func (p Policy) UpTime() time.Duration { return max(cmp.Or(p.StaysUp, builtinUpTime), 0) }
 
+// SetsUpTime reports whether the scroll or the host sets a time for the watch, which then never ends early.
+func (p Policy) SetsUpTime() bool { return p.StaysUp > 0 }
+
 // Retry bounds the attempts of a glyph (MaxAttempts, delays) and of a leaf (MaxElapsed).
 type Retry struct {
 	MaxAttempts       int           `json:"MaxAttempts"` // per glyph, the first try included

@@ -13,6 +13,9 @@ type StartedUnit struct {
 	Restarts int // systemd's restart count when golem started the unit
 	// Follows names the declared unit that pulled this unit in, or is "". Such a unit may be skipped, or exit successfully.
 	Follows string
+	// MainPID is the unit's main process, or 0 if its watch must run in full. IsRequired is true if other services stop with it.
+	MainPID    int
+	IsRequired bool
 }
 
 // StartedUnits collects the systemd units that golem has started, so that a single wait can verify that all stay up. A

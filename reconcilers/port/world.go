@@ -89,6 +89,9 @@ type World struct {
 	Timeout time.Duration
 	// UpTime is how long a unit must stay up after it was started, restarted or reloaded.
 	UpTime time.Duration
+	// Settler, if set, may end a watch before UpTime, unless WatchesInFull says that the policy names that time itself.
+	Settler       Settler
+	WatchesInFull bool
 	// Started, if set, collects the started units, so that a single wait can verify that all stay up. If it is nil, golem
 	// waits after each start.
 	Started *StartedUnits

@@ -8,6 +8,7 @@
 //     queue.go has the actions that would kill golem, until golem ends.
 //   - starting.go waits for the starts that systemd has queued, as during a boot.
 //   - watch.go checks that a unit stays up, and explains a failure with its log, which log.go reads.
+//     settling.go ends that watch early.
 //   - followers.go finds the services that are part of a unit, and waits for their jobs.
 //   - reload.go runs daemon-reload when unit files changed. schedule.go keeps that from starting a rescheduled job.
 //   - links.go reads the links that enable and mask units, and relink.go restores them.

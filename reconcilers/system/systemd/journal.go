@@ -92,3 +92,9 @@ func parseJournal(records []byte) (entries []LogEntry) {
 
 // Since returns the option with which journalctl selects the lines from a time on.
 func Since(t time.Time) string { return fmt.Sprintf("--since=@%d.%06d", t.Unix(), t.Nanosecond()/1000) }
+
+// FlushJournal waits until journald has stored the lines that were written before the call.
+func FlushJournal(ctx context.Context, h *host.Host) error {
+	_, err := h.Query(ctx, time.Second, "journalctl", "--sync")
+	return err
+}

@@ -54,6 +54,8 @@ type Unit struct {
 	After []string
 	// Parts are the units that name this one in PartOf or BindsTo.
 	Parts []string
+
+	settlingPID int // see the function of that name
 }
 
 // Known reports whether there is such a unit. It may be masked.
@@ -125,7 +127,7 @@ func readUnit(name, block string) *Unit {
 		TriggeredBy:     lists("TriggeredBy"), Triggers: lists("Triggers"),
 		RequiredBy: lists("RequiredBy", "RequisiteOf", "BoundBy", "ConsistsOf"), Conflicts: lists("Conflicts", "ConflictedBy"),
 		Pulls: lists("Requires", "Wants", "BindsTo", "Upholds"), PulledBy: lists("RequiredBy", "WantedBy", "BoundBy", "UpheldBy"),
-		After: lists("After"), Parts: lists("ConsistsOf", "BoundBy"),
+		After: lists("After"), Parts: lists("ConsistsOf", "BoundBy"), settlingPID: settlingPID(p),
 	}
 }
 
@@ -179,7 +181,8 @@ func (m *Manager) show(ctx context.Context, h *host.Host, c *cache, names []stri
 	return all, nil
 }
 
-func (m *Manager) showActivity(ctx context.Context, h *host.Host, names []string) ([]*Unit, error) {
+// showActivity queries the usual properties of units, and some more.
+func (m *Manager) showActivity(ctx context.Context, h *host.Host, names []string, more ...string) ([]*Unit, error) {
 	if !h.IsUp() {
 		return readFromFiles(h, names), nil
 	}
@@ -189,7 +192,7 @@ func (m *Manager) showActivity(ctx context.Context, h *host.Host, names []string
 	}
 	var all []*Unit
 	for some := range slices.Chunk(names, maxAsked) {
-		args := append([]string{"show", "--no-pager", "--property=" + strings.Join(properties, ","), "--"}, some...)
+		args := append([]string{"show", "--no-pager", "--property=" + strings.Join(slices.Concat(properties, more), ","), "--"}, some...)
 		began := time.Now()
 		inBackup := stopped.Read(h)
 		out, err := m.query(ctx, h, args...)

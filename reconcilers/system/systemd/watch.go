@@ -33,7 +33,11 @@ func (m *Manager) watch(
 		return -1, nil
 	}
 	Invalidate(w)
-	found, err := m.showActivity(ctx, w.Host, idsOf(units))
+	var more []string
+	if m.mayEndEarly(w) {
+		more = settlingProperties
+	}
+	found, err := m.showActivity(ctx, w.Host, idsOf(units), more...)
 	if err != nil {
 		return 0, err
 	}
@@ -43,7 +47,8 @@ func (m *Manager) watch(
 		if actionLogOf(w.Host).queue.affects(m, u.ID) {
 			continue
 		}
-		started.Restarts = u.Restarts
+		started.Restarts, started.MainPID = u.Restarts, u.settlingPID
+		started.IsRequired = slices.ContainsFunc(u.RequiredBy, func(id string) bool { return Suffix(id) == "service" })
 		if err := m.checkUp(ctx, w, verb, started, u); err != nil {
 			return i, err
 		}
@@ -68,7 +73,7 @@ func StaysUp(ctx context.Context, w *port.World, ids ...string) (failed int, err
 	return System.StaysUp(ctx, w, "start", ids...)
 }
 
-// StaysUp is like Watch, but always blocks for the whole time, so that the caller can handle a failure itself.
+// StaysUp is like Watch, but always blocks until the watch is over, so that the caller can handle a failure itself.
 func (m *Manager) StaysUp(ctx context.Context, w *port.World, verb string, ids ...string) (failed int, err error) {
 	units := make([]port.StartedUnit, len(ids))
 	for i, id := range ids {
@@ -77,7 +82,7 @@ func (m *Manager) StaysUp(ctx context.Context, w *port.World, verb string, ids .
 	return m.watch(ctx, w, verb, units, nil)
 }
 
-// Await polls units for the rest of w.UpTime, and at least once. With an error, it returns the failed unit's index.
+// Await polls units for the rest of w.UpTime or until they settle, and at least once. With an error, it returns the failed unit's index.
 func Await(ctx context.Context, w *port.World, units []port.StartedUnit, waited time.Duration) (failed int, err error) {
 	return System.await(ctx, w, "start", units, waited)
 }
@@ -91,6 +96,9 @@ func (m *Manager) await(
 	ids := idsOf(units)
 	if waited < w.UpTime {
 		defer m.AnnounceWatch(w, units)()
+	}
+	if waited, err = m.AwaitSettled(ctx, w, units, waited, w.Host.Wait); err != nil {
+		return 0, err
 	}
 	for {
 		if waited < w.UpTime {

@@ -9,7 +9,7 @@
 // that name a certificate. subsystems.go has the parts of the base system that load files on request, like netplan. objections.go and
 // refusals.go read what a server says about a reload. lockout.go finds the services that lose access to a path, tables.go Postfix's
 // unbuilt tables, zones.go the zones that BIND has not loaded, and programs.go the services that run a replaced program. loading.go waits
-// for the end of a reload, and language.go turns a log into English.
+// for the end of a reload, and language.go turns a log into English. settling.go ends the watch of a known server early.
 //
 // A source that cannot be read (no journald, no inotify, no root) yields no finding and no error, but the report names an unread log.
 // The package never changes the host. The tests with real servers are in e2e/effect and e2e/servers.

@@ -15,5 +15,3 @@ func (*openDetector) sawNone() bool { return false }
 func (*openDetector) close() {}
 
 func isCreatedAfter(string, time.Time) bool { return false }
-
-func listeningSockets() map[string]string { return nil }

@@ -48,6 +48,7 @@ type Monitor struct {
 	writes         []change // each new content of any file, also by an undo; only with hasBind
 	ports          portTracker
 	triggerKeys    map[string]scrolls.Key // the glyph of the latest trigger that has fired on each unit
+	served         map[string]bool        // see IsServed
 	activeBefore   []string               // the services that were active before the run
 	// mayHaveNewReaders is true if a file has changed since a program ran, and Infer has not looked at that file yet.
 	hasRunPrograms, mayHaveNewReaders bool
@@ -71,10 +72,11 @@ func (f *Forecast) Monitor(ctx context.Context, w *port.World, ignore []string, 
 		forecast: f, world: w, root: rootfs.Root(w.Host.Root), failsLeaves: failsLeaves, began: monotonicNow(),
 		earlier: f.verifiedEarlier(ctx, w), firstLogSizes: map[string]int64{}, suspended: map[string]leafState{},
 		recoveredAt: map[string]time.Time{}, triggerKeys: map[string]scrolls.Key{}, activeBefore: activeUnits(w.Host, "*.service"),
+		served: map[string]bool{},
 	}
 	systemd.Observe(w.Host, func(verb, unit string) func(error) { return m.beforeAction(ctx, verb, unit) })
 	if m.isLive() {
-		m.hasBind = !m.root.Lacks(bindProgram)
+		m.hasBind, w.Settler = !m.root.Lacks(bindProgram), m.settle
 		for _, a := range f.actions { // a package's script may stop a unit without golem
 			m.ports.track(a.unit, openFiles(m.root, a.unit))
 		}
@@ -88,6 +90,7 @@ func (m *Monitor) isLive() bool { return m.host.Root == "/" && m.host.Systemd() 
 // Close stops following the run.
 func (m *Monitor) Close() {
 	systemd.Observe(m.host, nil)
+	m.world.Settler = nil
 	m.BeginLeaf()
 }
 
@@ -108,6 +111,7 @@ func (m *Monitor) AddTurn(t *port.Turn) {
 	at := m.batchBegan // a command may reload a service right after its own change
 	if t.Sort == port.PathSort {
 		at = monotonicNow()
+		delete(m.served, t.Resource)
 		m.mayHaveNewReaders = m.mayHaveNewReaders || (m.hasRunPrograms && isSettingsTurn(t))
 	} else {
 		m.index, m.hasRunPrograms = nil, true
@@ -187,6 +191,7 @@ func (m *Monitor) followers(unit string) (ids []string) {
 
 func (m *Monitor) newWatch(verb, unit string, open map[string]string) *watch {
 	u := &watch{action: action{verb, unit, monotonicNow()}, wasRunning: len(open) > 0, logSizes: logSizes(m.root, unit, open)}
+	u.settling = m.newSettling(verb, unit)
 	systemd.SetLogSizes(m.host, unit, u.logSizes)
 	for file, size := range u.logSizes {
 		if _, isKnown := m.firstLogSizes[file]; !isKnown {
@@ -229,7 +234,9 @@ func (m *Monitor) dropWatches(drop func(*watch) bool) {
 func (m *Monitor) CheckUnits(ctx context.Context) (key scrolls.Key, err error) {
 	defer m.dropWatches(func(*watch) bool { return true })
 	for _, u := range m.watches {
-		m.awaitLoaded(ctx, u.unit, wallTime(u.at))
+		if u.settling == nil || !u.settling.hasSettled {
+			m.awaitLoaded(ctx, u.unit, wallTime(u.at))
+		}
 		m.noteUnopened(u)
 	}
 	for _, u := range m.watches {

@@ -1,13 +1,16 @@
 package effect
 
 import (
+	"fmt"
 	"maps"
+	"net/netip"
 	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"golem/reconcilers/host/rootfs"
+	"golem/reconcilers/host/sockdiag"
 )
 
 // A PortChange has the ports that a service opened or closed during a run, like "80/tcp" or "127.0.0.1:53/udp".
@@ -41,6 +44,21 @@ func (t *portTracker) track(unit string, open map[string]string) {
 	}
 }
 
+// listeningSockets maps names like "socket:[4711]" to ports.
+func listeningSockets() map[string]string {
+	all := map[string]string{}
+	for _, s := range sockdiag.Internet(sockdiag.Listening) {
+		switch address, number := s.Local.Addr(), s.Local.Port(); {
+		case !s.Listens():
+		case address.IsUnspecified():
+			all[s.Link] = fmt.Sprintf("%d/%s", number, s.Protocol)
+		default:
+			all[s.Link] = fmt.Sprintf("%s/%s", netip.AddrPortFrom(address.Unmap(), number), s.Protocol)
+		}
+	}
+	return all
+}
+
 func portsAmong(open, listening map[string]string) (ports []string) {
 	for socket, address := range listening {
 		if open[socket] != "" {
@@ -57,7 +75,7 @@ func (t *portTracker) changes(root rootfs.Root, began time.Time) (all []PortChan
 		return nil
 	}
 	now := listeningSockets()
-	if now == nil || maps.Equal(now, t.before) {
+	if maps.Equal(now, t.before) {
 		return nil
 	}
 	for _, link := range root.Glob(invocationPrefix + "*.service") {

@@ -6,9 +6,11 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"golem/internal/pattern"
 	"golem/reconcilers/port/triggers"
+	"golem/reconcilers/system/settle"
 )
 
 // A reloadKind says what a server's reload does. The zero value may disturb clients, so only a written trigger asks for that reload.
@@ -49,31 +51,45 @@ type knownServer struct {
 	blocksHangUp bool
 	// startOnly captures the settings that a reload ignores without a word.
 	startOnly func() *regexp.Regexp
+	// atRest lets the server's watch end once it has settled. Each needs mistakes in e2e/servers that the early end must not miss.
+	atRest settle.Server
 }
 
-var prometheusRefuses = pattern.Of(`error reloading config|loading configuration file failed`)
+var (
+	prometheusRefuses = pattern.Of(`error reloading config|loading configuration file failed`)
+	sshdAtRest        = settle.Server{Program: "sshd"}
+)
 
 //nolint:misspell // mosquitto is a package
 var knownServers = []knownServer{
 	{
 		name: "nginx", pkg: "nginx*", reload: wholeReload, settings: "/etc/nginx/nginx.conf", blocksHangUp: true,
 		refuses: pattern.Of(`\[emerg\] .*((bind|listen|open|socket)\(\)|while previously|cannot|could not|not found|zone| in /)`),
+		atRest:  settle.Server{Program: "nginx", HasWorkers: true, ReplacesWorkers: true},
 	},
-	{name: "apache2", reload: wholeReload, settings: "/etc/apache2/apache2.conf /etc/php/*/apache2/php.ini /etc/php/*/apache2/conf.d/*.ini"},
+	{
+		name: "apache2", reload: wholeReload, settings: "/etc/apache2/apache2.conf /etc/php/*/apache2/php.ini /etc/php/*/apache2/conf.d/*.ini",
+		atRest: settle.Server{Program: "apache2", HasWorkers: true, Main: settle.Wait{Call: settle.Select}, Workers: settle.Wait{Call: settle.Read}},
+	},
 	{name: "httpd", reload: wholeReload, settings: "/etc/httpd/conf/httpd.conf"},
-	{name: "caddy", reload: wholeReload, settings: "/etc/caddy/Caddyfile"},
+	{name: "caddy", reload: wholeReload, settings: "/etc/caddy/Caddyfile", atRest: settle.Server{Program: "caddy"}},
 	{name: "haproxy", reload: wholeReload, settings: "/etc/haproxy/haproxy.cfg", loads: pattern.Of(`errorfile|lua-load|\s-f\s|\bmap\w*\(`)},
-	{name: "php*-fpm", reload: wholeReload, settings: "/etc/php/VERSION/fpm/php-fpm.conf /etc/php/VERSION/fpm/php.ini /etc/php/VERSION/fpm/conf.d/*.ini"},
-	{name: "ssh", pkg: "openssh-server", reload: wholeReload, settings: "/etc/ssh/sshd_config"},
-	{name: "sshd", reload: wholeReload, settings: "/etc/ssh/sshd_config"},
+	{
+		name: "php*-fpm", reload: wholeReload, settings: "/etc/php/VERSION/fpm/php-fpm.conf /etc/php/VERSION/fpm/php.ini /etc/php/VERSION/fpm/conf.d/*.ini",
+		atRest: settle.Server{Program: "php-fpm*", Main: settle.Wait{Call: settle.Epoll}, Workers: settle.Wait{Call: settle.Accept}},
+	},
+	{name: "ssh", pkg: "openssh-server", reload: wholeReload, settings: "/etc/ssh/sshd_config", atRest: sshdAtRest},
+	{name: "sshd", reload: wholeReload, settings: "/etc/ssh/sshd_config", atRest: sshdAtRest},
 	{name: "fail2ban", reload: wholeReload, settings: "/etc/fail2ban/jail.* /etc/fail2ban/fail2ban.* /etc/fail2ban/*.d/*.conf /etc/fail2ban/*.d/*.local"},
 	{
 		name: "named", pkg: "bind9", reload: wholeReload, settings: "/etc/bind/named.conf /etc/named.conf", loads: pattern.Of(`\bfile\s+"`), readsAsUser: true,
 		refuses: pattern.Of(`reloading configuration failed`), skips: pattern.Of(`not loaded due to errors|address in use`),
+		atRest: settle.Server{Program: "named"},
 	},
 	{
 		name: "postgresql", pkg: "postgresql*", reload: partialReload, settings: "/etc/postgresql/*/*/postgresql.conf /etc/postgresql/*/*/pg_[hi]*.conf",
 		refuses: pattern.Of(`no changes were applied`), skips: pattern.Of(`was not reloaded`),
+		atRest: settle.Server{Program: "postgres", HasWorkers: true, Workers: settle.Wait{Call: settle.Epoll, Timeout: 200 * time.Millisecond}},
 	},
 	{name: "postfix", reload: partialReload, settings: "/etc/postfix/main.cf /etc/postfix/master.cf"},
 	{
@@ -102,7 +118,7 @@ var knownServers = []knownServer{
 	},
 	{
 		name: "unbound", reload: partialReload, settings: "/etc/unbound/unbound.conf", loads: pattern.Of(`^\s*(zonefile|root-hints):`),
-		startOnly: pattern.Of(`(?m)^\s*(interface|ip-address|port):[^#\n]*`),
+		startOnly: pattern.Of(`(?m)^\s*(interface|ip-address|port):[^#\n]*`), atRest: settle.Server{Program: "unbound"},
 	},
 	{name: "snmpd", reload: partialReload, settings: "/etc/snmp/snmpd.conf /etc/snmp/snmpd.local.conf", startOnly: pattern.Of(`(?mi)^\s*(agentaddress)\s.*`)},
 	{name: "smbd", pkg: "samba", reload: partialReload, settings: "/etc/samba/smb.conf", startOnly: pattern.Of(`(?mi)^\s*(smb ports)\s*=.*`)},
@@ -114,7 +130,7 @@ var knownServers = []knownServer{
 	{name: "vsftpd", reload: unreliableReload, settings: "/etc/vsftpd.conf"},
 	{name: "nsd", reload: unreliableReload, settings: "/etc/nsd/nsd.conf", loads: pattern.Of(`^\s*zonefile:`)},
 	{name: "tinyproxy", reload: unreliableReload, settings: "/etc/tinyproxy/tinyproxy.conf", loads: pattern.Of(`(?i)^\s*filter\s`)},
-	{name: "dnsmasq", reload: uselessReload, settings: "/etc/dnsmasq.conf /etc/dnsmasq.d/*"},
+	{name: "dnsmasq", reload: uselessReload, settings: "/etc/dnsmasq.conf /etc/dnsmasq.d/*", atRest: settle.Server{Program: "dnsmasq"}},
 	{name: "rsyslog", reload: uselessReload, settings: "/etc/rsyslog.conf"},
 	{name: "redis-server", reload: uselessReload, settings: "/etc/redis/redis.conf"},
 	{name: "memcached", reload: uselessReload, settings: "/etc/memcached.conf"},

@@ -106,25 +106,29 @@ func splitUnit(unit string) (name, instance string) {
 // processesOf returns up to 32 processes from a unit's control group. It supports cgroup v1 and v2.
 func processesOf(root rootfs.Root, unit string) (all []proc.Process) {
 	const maxProcesses = 32
+	pids := strings.Fields(root.Read(cgroupOf(root, unit) + "/cgroup.procs"))
+	for _, pid := range pids[:min(len(pids), maxProcesses)] {
+		all = append(all, processOf(root, pid))
+	}
+	return all
+}
+
+// cgroupOf returns the directory of a service's control group. It does not exist if the service is down.
+func cgroupOf(root rootfs.Root, unit string) (dir string) {
 	name, instance := splitUnit(unit)
 	slice := "/system.slice/"
 	if instance != "" {
 		slice += "system-" + strings.ReplaceAll(name, "-", `\x2d`) + ".slice/"
 	}
 	for _, mount := range []string{"/sys/fs/cgroup", "/sys/fs/cgroup/systemd"} {
-		dir := mount + slice + unit
-		if root.Lacks(dir) { // the unit may set Slice=
-			dir = append(root.Glob(mount+"/*.slice/"+unit), dir)[0]
+		if dir = mount + slice + unit; !root.Lacks(dir) {
+			return dir
 		}
-		pids := strings.Fields(root.Read(dir + "/cgroup.procs"))
-		for _, pid := range pids[:min(len(pids), maxProcesses)] {
-			all = append(all, processOf(root, pid))
-		}
-		if len(all) > 0 {
-			break
+		if others := root.Glob(mount + "/*.slice/" + unit); len(others) > 0 { // the unit may set Slice=
+			return others[0]
 		}
 	}
-	return all
+	return dir
 }
 
 func processOf(root rootfs.Root, pid string) proc.Process {

@@ -24,6 +24,7 @@ type watch struct {
 	files      []Pending        // the files that a reload should open
 	language   language         // of the server's log; set by newLines
 	opens      *openDetector    // detects that the files are opened; nil if there are none, or inotify is unavailable
+	settling   *settling        // nil if the watch runs in full
 }
 
 // pathsToOpen returns the files of which a working reload opens at least one; nil if golem cannot expect that.
@@ -48,8 +49,8 @@ func (u *watch) keys() (keys []scrolls.Key) {
 const maxExaminedLines = 2000
 
 // newLines returns what a unit has logged since golem started or reloaded it. logs is the result of errorLogs.
-func (m *Monitor) newLines(ctx context.Context, u *watch, logs map[string]string) []logLine {
-	lines, _ := readJournal(ctx, m.host, u.unit, "_SYSTEMD_UNIT="+u.unit, systemd.Since(wallTime(u.at))) // the report names an incomplete log
+func (m *Monitor) newLines(ctx context.Context, u *watch, logs map[string]string) (lines []logLine, isComplete bool) {
+	lines, isComplete = readJournal(ctx, m.host, u.unit, "_SYSTEMD_UNIT="+u.unit, systemd.Since(wallTime(u.at)))
 	for file, link := range logs {
 		if size, isKnown := u.logSizes[file]; isKnown || isCreatedAfter(link, wallTime(u.at)) {
 			added := readLogFile(link, size, size+maxFileBytes)
@@ -59,13 +60,14 @@ func (m *Monitor) newLines(ctx context.Context, u *watch, logs map[string]string
 			lines = append(lines, added...)
 			if info, err := os.Stat(link); err == nil && info.Size() > size+maxFileBytes {
 				noteFlood(m.host, u.unit)
+				isComplete = false
 			}
 		}
 	}
 	if len(lines) > 0 {
 		u.language = languageOf(ctx, m.host, u.unit)
 	}
-	return u.language.toEnglish(ctx, m.host, u.unit, lines)
+	return u.language.toEnglish(ctx, m.host, u.unit, lines), isComplete
 }
 
 // newErrors returns the distinct errors among a unit's new lines, except those it also logged before the run. The second
@@ -141,7 +143,7 @@ func (m *Monitor) readErrors(ctx context.Context, u *watch) (rejection *rejectio
 	changed, keys := m.changedBefore(u)
 	unbuilt := unbuiltFrom(m.host, u.unit, changed)
 	logs := errorLogs(u.unit, openFiles(m.root, u.unit))
-	lines := m.newLines(ctx, u, logs)
+	lines, _ := m.newLines(ctx, u, logs) // the report names an incomplete log
 	m.noteObjection(u, lines)
 	found, b := m.newErrors(ctx, u, lines, logs, changed)
 	for _, line := range found {
