@@ -95,6 +95,6 @@ func Since(t time.Time) string { return fmt.Sprintf("--since=@%d.%06d", t.Unix()
 
 // FlushJournal waits until journald has stored the lines that were written before the call.
 func FlushJournal(ctx context.Context, h *host.Host) error {
-	_, err := h.Query(ctx, time.Second, "journalctl", "--sync")
+	_, err := h.Query(ctx, 3*time.Second, "journalctl", "--sync")
 	return err
 }
