@@ -28,6 +28,7 @@ func allParts(golem string) []part {
 		{"undo-look", hasNoWatch(func() (string, error) { return undoLookTable(golem) })},
 		{"services", servicesTable},
 		{"sites", sitesTable},
+		{"settings", settingsTable},
 		{"checked", checkedTable},
 		{"server", serverTable},
 		{"modules", hasNoWatch(modulesTable)},

@@ -13,13 +13,13 @@ func sitesTable() (string, error) {
 
 // sitesText makes the table of the benchmark's output.
 func sitesText(said string) string {
-	const mostSeconds = 3 + 2 // one watch and two seconds
+	leastTimes := map[string]float64{"all": 3, "one": 5, "rollback": 3}
 	seconds := func(tool, job string) float64 { return medianOf(said, "TwelveSites", tool+"-ms/"+job) / 1000 }
 	if seconds("golem", "all") == 0 {
 		return "Twelve sites are not measured: that needs git's history, and " + needsHost + ".\n"
 	}
-	text := "| twelve sites in twelve leaves, s | golem | 1.5.0 (552d565e) | bare commands | Puppet | golem / Puppet | reached |\n" +
-		"|---|---:|---:|---:|---:|---:|---|\n"
+	text := "| twelve sites in twelve leaves, s | golem | 1.5.0 (552d565e) | bare commands | Puppet | times as fast | goal | reached |\n" +
+		"|---|---:|---:|---:|---:|---:|---:|---|\n"
 	for _, form := range [][2]string{{"files", ""}, {"the module `site`", "-modules"}} {
 		for _, row := range [][3]string{{"all change", "all", "all"}, {"one changes", "one", "one"}, {"the rollback of all", "rollback", "all"}} {
 			golem, puppet := seconds("golem"+form[1], row[1]), seconds("puppet", row[2])
@@ -27,9 +27,9 @@ func sitesText(said string) string {
 			if form[1] == "" {
 				released = fmt.Sprintf("%.1f", seconds("released", row[1]))
 			}
-			text += fmt.Sprintf("| %s: %s | %.1f | %s | %.2f | %.1f | %.2f | %s |\n", form[0], row[0],
-				golem, released, seconds("bare", row[2]), puppet, golem/puppet, yesNo(golem <= mostSeconds && golem < puppet))
+			text += fmt.Sprintf("| %s: %s | %.2f | %s | %.2f | %s\n", form[0], row[0],
+				golem, released, seconds("bare", row[2]), besidePuppet(golem, puppet, leastTimes[row[1]]))
 		}
 	}
-	return text + "\nThe goal is one watch and two seconds, and less than Puppet's time. The other tools only write the files, and have no rollback.\n"
+	return text + "\nThe other tools only write the files, and have no rollback.\n"
 }

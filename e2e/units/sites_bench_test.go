@@ -58,11 +58,7 @@ func siteTools() (all []siteTool) {
 
 // BenchmarkTwelveSites changes all of twelve sites, rolls that back, and changes one. Each site is a leaf that reloads nginx.
 func BenchmarkTwelveSites(b *testing.B) {
-	m := machine.HostWithArchive(b, []string{"nginx", "puppet-agent"})
-	m.Write("/etc/facter/facter.conf", noCloudFacts)
-	m.Must("systemctl", "mask", "puppet.service")
-	m.Milliseconds("apt-get install -y --no-install-recommends -o Dpkg::Options::=--force-confold puppet-agent nginx; systemctl start nginx")
-	m.Holds("/etc/facter/facter.conf", noCloudFacts)
+	m := puppetHost(b, "nginx")
 	m.CopyIn(machine.ReleasedGolem(b, "552d565e"), "/root/released")
 	m.Sh("chmod +x /root/released; mkdir -p " + machine.Site + "; golem add site " + machine.Site + " >/dev/null\n" +
 		"for answer in old new; do mkdir /var/www/$answer; printf $answer >/var/www/$answer/index.html; done")
