@@ -83,6 +83,7 @@ func topics() map[string]topic {
 		"image-rules":   {page: "reference/image-rules", title: "Before an image boots"},
 		"inventories":   {page: "reference/inventories", title: "Inventories and connections"},
 		"json":          {page: "reference/json", title: "JSON"},
+		"input-limits":  {page: "reference/input-limits", title: "Limits of input"},
 		"platforms":     {page: "reference/platforms", title: "What golem is tested with"},
 		"releases":      {page: "reference/releases", title: "Releases, and changes that were undone"},
 		"rollouts":      {page: "reference/rollouts", title: "Rollouts"},

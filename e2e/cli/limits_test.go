@@ -83,7 +83,7 @@ var declaredLimits = map[string]struct{ figure, file, declaration string }{
 
 func TestEachInputPastItsLimitIsRefusedAsTheReferenceSays(t *testing.T) {
 	t.Parallel()
-	rows := regexp.MustCompile(`(?m)^\| (.+) \| (\d.*) \|$`).FindAllStringSubmatch(harness.ReadPage(t, "../../docs/reference/limits.md"), -1)
+	rows := regexp.MustCompile(`(?m)^\| (.+) \| (\d.*) \|$`).FindAllStringSubmatch(harness.ReadPage(t, "../../docs/reference/input-limits.md"), -1)
 	if known := len(pastLimits) + len(declaredLimits); len(rows) != known {
 		t.Errorf("the table has %d limits, and this test %d", len(rows), known)
 	}

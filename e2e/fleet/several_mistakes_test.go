@@ -65,7 +65,7 @@ func TestAReportCallsNoScrollWithAMistakeNotReached(t *testing.T) {
 	w := way{waitingLayers(t), true}
 	for _, c := range []struct{ typo, command, rows string }{
 		{"app/typo.hcl", "plan", "web1 common planned 2 - web1 role planned 0 - web1 app failed"},
-		{"role/typo.hcl", "apply " + yes, "web1 role failed"},
+		{"role/typo.hcl", "apply " + yes, "web1 role@0 failed"},
 	} {
 		w.files(c.typo, `fiel "/etc/x" {}`)
 		w.files("out.json", w.Finish(w.command(strings.Fields(c.command+" --json")...)).Stdout)
