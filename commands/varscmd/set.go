@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 
 	"golem/commands/command"
 	"golem/commands/ui"
+	"golem/internal/bounded"
 	"golem/internal/phrases"
 	"golem/scrolls"
 	"golem/scrolls/vartext"
@@ -70,13 +70,16 @@ func readValue(ctx context.Context, in *os.File) (string, error) {
 	done := make(chan error, 1)
 	go func() {
 		var err error
-		raw, err = io.ReadAll(io.LimitReader(in, maxValueSize+1))
+		raw, err = bounded.ReadAll(in, maxValueSize)
 		done <- err
 	}()
 	select {
 	case <-ctx.Done():
 		return "", ctx.Err()
 	case err := <-done:
+		if errors.As(err, new(bounded.TooLargeError)) {
+			return "", phrases.WithHint(fmt.Sprintf("the value is larger than %d MiB", maxValueSize>>20), "check that standard input is the right file")
+		}
 		if err != nil {
 			return "", phrases.WrapWithHint(err, "pass the value through a pipe or with < FILE")
 		}
@@ -87,9 +90,6 @@ func readValue(ctx context.Context, in *os.File) (string, error) {
 // valueOf decodes raw as a variable file is decoded. One line loses its newline, as echo and most generators of passwords
 // write one. Several lines keep theirs, since ssh refuses a private key without it.
 func valueOf(raw []byte) (string, error) {
-	if len(raw) > maxValueSize {
-		return "", phrases.WithHint(fmt.Sprintf("the value is larger than %d MiB", maxValueSize>>20), "check that standard input is the right file")
-	}
 	decoded, err := scrolls.Decoded(raw)
 	value := strings.ReplaceAll(string(decoded), "\r\n", "\n")
 	if line, rest, _ := strings.Cut(value, "\n"); rest == "" {
