@@ -23,7 +23,8 @@ type Confirm struct {
 	Within  time.Duration // measured from the end of the run
 	Program string        // the path of this binary, which is copied next to the journal
 	Args    []string      // the arguments with which the copied binary rolls the run back
-	// Risky has the glyphs that may cut the login off, if golem itself asks for the confirmation. It is nil for --confirm-within.
+	// Risky lists the glyphs that may cut off the ssh login, and so have made golem ask for a confirmation.
+	// Risky is nil if the user has asked for the confirmation with --confirm-within.
 	Risky []scrolls.Key
 }
 

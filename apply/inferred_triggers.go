@@ -7,7 +7,7 @@ import (
 )
 
 // inferTriggers queues a reload or restart for each service that this run has started before it changed one of the service's files.
-// The plan has the triggers that it could foresee, but cannot read the unit of a package that is not installed yet.
+// The plan lacks these triggers if the service's package was not installed yet, since the planner could not read the unit file.
 func (x *executor) inferTriggers(ctx context.Context) error {
 	needs := x.monitor.Infer(ctx)
 	for _, need := range needs {

@@ -22,7 +22,8 @@ func (e *engine) journalList() error {
 		}
 		writes = append(writes, func(tx *state.Tx) error { return tx.HandOver(snap, handOvers) })
 	}
-	if list := e.scrollList(); e.Scroll != nil && e.Back == nil && (list == nil || list.Listing != nil) {
+	appliesScroll := e.Scroll != nil && e.Back == nil
+	if list := e.scrollList(); appliesScroll && (list == nil || list.Listing != nil) {
 		var was *scrolls.Listing
 		if err := state.ListingRow.Of(e.Lineage).Load(e.Journal, &was); err != nil {
 			return err

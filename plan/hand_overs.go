@@ -80,7 +80,8 @@ func handOverOf(a *state.Applied, giver *standing, all []*standing) *state.HandO
 		return nil
 	}
 	for _, heir := range all {
-		if heir == giver || heir.held[a.Key] != nil || !(giver.IsInRun || heir.IsInRun) {
+		isEitherInRun := giver.IsInRun || heir.IsInRun
+		if heir == giver || heir.held[a.Key] != nil || !isEitherInRun {
 			continue
 		}
 		g := cmp.Or(heir.successorOf(a), heir.replacementOf(a))

@@ -111,7 +111,8 @@ func Make(in Input) (*Plan, error) {
 		return nil, err
 	}
 	head := Head{Name: in.Lineage, Host: in.Host, Busy: in.Snapshot.Busy, Pending: pending, Unknown: in.Snapshot.Unknown, Lost: in.Snapshot.Lost}
-	if last := in.Snapshot.Lineages[in.Lineage]; last != nil && in.Back == nil && !in.Scroll.IsLeaving() && !inSameDir(in.Source, last.Source) {
+	last := in.Snapshot.Lineages[in.Lineage]
+	if isAppliedAgain := last != nil && in.Back == nil && !in.Scroll.IsLeaving(); isAppliedAgain && !inSameDir(in.Source, last.Source) {
 		head.Source, head.LastSource = in.Source, last.Source
 	}
 	head.Data, head.Reboot = dataViews(in.Scroll), facts.WantsReboot(in.World.Host)

@@ -106,7 +106,8 @@ func firstRound(handOvers []HandOver) (first, rest []HandOver) {
 	return handOvers, nil
 }
 
-// move gives a key to h.To in its record, and returns the key from the view of each lineage that declares it then.
+// move makes the scroll h.To the owner of the applied glyph a, also in the record of the glyph's resource.
+// The result has one Applied for each scroll that holds the glyph afterwards.
 func (s *Snapshot) move(a Applied, h HandOver) []Applied {
 	merged := sharedGlyphFor(a.Glyph, h.From, s.lineageIDs[h.To])
 	a.Lineage, a.Leaf, a.Glyph = h.To, h.leafOf(merged), cmp.Or(merged, a.Glyph)

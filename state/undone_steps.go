@@ -12,7 +12,7 @@ import (
 // The run of one scroll may undo a change that another scroll has committed, if that change makes a trigger fail. That other scroll
 // gets no revision for the undo. So its revision is read without the change, or a rollback would bring the change back.
 
-// SetUndone records whether another scroll's run has undone some steps of a committed run.
+// SetUndone marks steps of a committed run as undone by another scroll's run, or clears that mark if isUndone is false.
 func (tx *Tx) SetUndone(run int64, steps []int64, isUndone bool) error {
 	all, err := readUndone(tx.c, run)
 	if err != nil {

@@ -133,7 +133,8 @@ func addDeclared(journal ListReader, o *scrolls.Outline, revs []*state.Revision)
 // followHandOvers sets moved_from on the glyphs that another scroll has taken over under a new key.
 func (t *Target) followHandOvers(handOvers []state.HandOver) {
 	for _, h := range handOvers {
-		if h.NewKey == "" || h.From != t.Scroll.Name || h.NewKey.Kind() != h.Key.Kind() || !port.KindOf(h.Key.Kind()).Renames {
+		isRename := h.NewKey != "" && h.NewKey.Kind() == h.Key.Kind() && port.KindOf(h.Key.Kind()).Renames
+		if h.From != t.Scroll.Name || !isRename {
 			continue
 		}
 		for _, g := range t.Scroll.Glyphs() {

@@ -116,7 +116,8 @@ func (h *hostRun) isAway() bool {
 // cannotBePlanned reports whether a scroll has failed for a reason that would repeat for each further scroll.
 func (h *hostRun) cannotBePlanned() bool {
 	return h.isBusy() || h.hasTarget(func(t *target) bool {
-		return t.err != nil && (!t.wasReached || t.hasConflict() || errors.As(t.err, new(*connLostError)))
+		isUnreachable := !t.wasReached || errors.As(t.err, new(*connLostError))
+		return t.err != nil && (isUnreachable || t.hasConflict())
 	})
 }
 

@@ -80,7 +80,9 @@ func (c *releaseChooser) readHistories(ctx context.Context) []*revisions.PastRun
 		}
 	})
 	for _, h := range c.fleet.hosts {
-		if t := h.first(); t.past != nil && t.command.Name == "" && (len(h.Scrolls) > 0 || t.past.HasLeaver()) {
+		t := h.first()
+		rollsBackWholeHost := t.past != nil && t.command.Name == ""
+		if rollsBackWholeHost && (len(h.Scrolls) > 0 || t.past.HasLeaver()) {
 			h.splitByScroll()
 		}
 	}

@@ -40,7 +40,8 @@ func (r scrollRunner) State(t *target) rollout.ScrollState {
 // awaitsCorrection reports whether the scroll has failed only on something that a later scroll of the run changes.
 func (t *target) awaitsCorrection() bool {
 	hasOtherError := t.err != nil || len(t.postRunErrors) > 0
-	return !hasOtherError && t.applyOutcome != nil && t.applyOutcome.AwaitsCorrection && len(t.applyOutcome.Faults) == 0
+	ranWithoutFaults := t.applyOutcome != nil && len(t.applyOutcome.Faults) == 0
+	return !hasOtherError && ranWithoutFaults && t.applyOutcome.AwaitsCorrection
 }
 
 // showsChanges reports whether golem plan has found changes.

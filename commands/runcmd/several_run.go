@@ -224,7 +224,8 @@ func (run *severalRun) finishStep(r *runner, err error) error {
 		run.loader.List().NoteChange()
 	}
 	isWorseUndo := r.opts.isUndo() && (r.report.IsOnlyWorse() || r.report.IsOnlyNotInEffect()) // the undo of the next scroll may mend that
-	if errors.Is(err, command.ExitPartial) && (r.report.IsOnlyBlocked() || r.report.AwaitsCorrection() || isWorseUndo) {
+	letsNextScrollRun := func() bool { return r.report.IsOnlyBlocked() || r.report.AwaitsCorrection() || isWorseUndo }
+	if errors.Is(err, command.ExitPartial) && letsNextScrollRun() {
 		s.code = command.ExitPartial
 		return nil
 	}

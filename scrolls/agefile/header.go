@@ -73,7 +73,7 @@ func grantedIf(canRead bool) Access {
 	return Denied
 }
 
-// AccessOf returns whether r can read the file. own are the user's private keys, if any.
+// AccessOf tells whether the recipient r can decrypt the file. The argument own holds the user's private keys, and may be empty.
 func (h *Header) AccessOf(r Recipient, own Keys) Access {
 	if h.ListsRecipients() {
 		return grantedIf(slices.Contains(h.listed, r.fingerprint))

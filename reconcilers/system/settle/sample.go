@@ -37,7 +37,7 @@ func (r Sampler) read(name string) string {
 	return string(text)
 }
 
-// PIDs lists the unit's processes, also those in child groups. A unit that has no group has none.
+// PIDs lists the unit's processes, including the processes in child cgroups. A unit without a cgroup has no processes.
 func (r Sampler) PIDs() (pids []int, isComplete bool) {
 	err := filepath.WalkDir(r.Cgroup, func(dir string, entry fs.DirEntry, err error) error {
 		if err != nil || !entry.IsDir() {

@@ -19,7 +19,8 @@ type settling struct {
 	hasSettled  bool
 }
 
-// newSettling is called just before an action on a unit. It returns nil unless that is a known server.
+// newSettling notes a unit's processes just before an action on the unit. The result is nil if the unit gets the full watch:
+// the unit is no known server, the run watches in full, or golem cannot list all the unit's processes.
 func (m *Monitor) newSettling(verb, unit string) *settling {
 	server := knownServerOf(unit).atRest
 	if server.Program == "" || m.world.WatchesInFull {

@@ -46,7 +46,7 @@ type pendingScalar struct {
 	raw  unstable.Range
 }
 
-// decodeLargeTOML returns the result of decodeTOML, in linear time.
+// decodeLargeTOML decodes a document to the same values as decodeTOML, in a time that is linear in the number of tables.
 func decodeLargeTOML(text []byte) (map[string]any, error) {
 	b := &tomlBuilder{root: newTOMLTable(byHeader)}
 	b.table = b.root
