@@ -1,4 +1,4 @@
-"""Renders one page's Markdown as GitHub does, except that HTML stays text, apart from the anchors of moved sections.
+"""Renders one page's Markdown as GitHub does, except that HTML stays text.
 
 MkDocs' own parser reads nested lists, tables and anchors differently, so a page could be right in only one place.
 """
@@ -55,23 +55,7 @@ def render_html(_renderer, tokens, index, _options, _env):
     return f"<p>{text}</p>\n" if text and tokens[index].block else text
 
 
-ANCHOR = re.compile(r'<a id="([\w-]+)"></a>')
-
-
-def parse_anchor(state, silent):
-    """Reads the anchor that a moved section has left (ADR 0247)."""
-    found = ANCHOR.match(state.src, state.pos)
-    if not found:
-        return False
-    if not silent:
-        state.push("anchor_open", "a", 1).attrs["id"] = found[1]
-        state.push("anchor_close", "a", -1)
-    state.pos = found.end()
-    return True
-
-
 PARSER = MarkdownIt("commonmark").enable("table")
-PARSER.inline.ruler.before("html_inline", "anchor", parse_anchor)
 PARSER.add_render_rule("fence", render_fence)
 PARSER.add_render_rule("html_block", render_html)
 PARSER.add_render_rule("html_inline", render_html)

@@ -66,7 +66,7 @@ func KeywordHeadings() map[string]string {
 	}
 }
 
-// Page returns an embedded docs page, without its anchors and the HTML comments for tests and generators.
+// Page returns an embedded docs page, without the HTML comments for tests and generators.
 func Page(name string) (string, error) {
 	text, err := docs.Files.ReadFile(name)
 	if err != nil {
@@ -75,8 +75,8 @@ func Page(name string) (string, error) {
 	return strings.TrimLeft(toolCommentPattern().ReplaceAllString(string(text), ""), "\n"), nil
 }
 
-// toolCommentPattern matches the HTML comments that mark generated or tested parts of a page, and the anchors of moved sections.
-var toolCommentPattern = pattern.Of(`(?m)^<!-- (Made from .*|/?functions|(run|file): .*) -->\n|<!-- (Test|script )\S+ --> ?|<a id="[\w-]+"></a>`)
+// toolCommentPattern matches the HTML comments that mark generated or tested parts of a page.
+var toolCommentPattern = pattern.Of(`(?m)^<!-- (Made from .*|/?functions|(run|file): .*) -->\n|<!-- (Test|script )\S+ --> ?`)
 
 // extractSection returns the section of page under a second-level heading, including its subsections.
 func extractSection(page, heading string) string {

@@ -17,7 +17,7 @@ func TestEveryTopicLeadsToItsPlaceInTheManual(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !strings.HasPrefix(text, "# "+topic.title) || strings.Count(text, "\n") < 10 || strings.Contains(text, "<!--") || strings.Contains(text, "<a id") {
+		if !strings.HasPrefix(text, "# "+topic.title) || strings.Count(text, "\n") < 10 || strings.Contains(text, "<!--") {
 			t.Errorf("golem explain %s says\n%s", word, text)
 		}
 		if whole := topics()[topic.page]; topic.isSection && (whole.page != topic.page || whole.isSection) {

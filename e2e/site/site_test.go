@@ -34,15 +34,6 @@ func TestTheSite(t *testing.T) {
 		}
 	})
 
-	t.Run("KeepsEachReleasedAddress", func(t *testing.T) {
-		for address := range strings.FieldsSeq(harness.ReadPage(t, "../testdata/released-addresses.txt")) {
-			page, id, _ := strings.Cut(strings.NewReplacer("docs/README.md", "manual.html", "docs/", "", ".md", ".html").Replace(address), "#")
-			if !strings.Contains(harness.ReadPage(t, filepath.Join(site, page)), ` id="`+id+`"`) {
-				t.Errorf("%s has no anchor %s", page, id)
-			}
-		}
-	})
-
 	t.Run("NavigationHasThreeParts", func(t *testing.T) {
 		parts := browse(t, site, desktop, "manual.html")["manual.html"].Parts
 		if want := []string{"Guides", "Reference", "For contributors"}; !slices.Equal(parts, want) {
