@@ -14,11 +14,12 @@ from render import Document
 HOME = Path("README.md")
 INDEX = Path("docs/README.md")
 KINDS = Path("docs/kinds")
-MODULES = Path("commands/modules")
+MODULES = Path("docs/modules")
+MODULE_SOURCES = Path("commands/modules")
 EXAMPLES = Path("examples")
 
 # The pages that the navigation shows below each of these.
-CHILDREN = {KINDS: "docs/kinds/*.md", MODULES: f"{MODULES}/*/README.md", EXAMPLES / "README.md": "examples/*/README.md"}
+CHILDREN = {KINDS: "docs/kinds/*.md", EXAMPLES / "README.md": "examples/*/README.md"}
 
 
 def children_of(path):
@@ -32,10 +33,10 @@ def is_picture(path):
 def url_of(path):
     if path == INDEX:
         return "manual.html"
-    name = str(path).removeprefix("docs/").removeprefix("commands/")
+    name = str(path).removeprefix("docs/")
     if is_picture(path):
         return name
-    if path in (KINDS, MODULES):
+    if path == KINDS:
         return f"{name}/index.html"
     if path.suffix != ".md":
         return f"source/{name}.html".replace("/.", "/")  # MkDocs skips hidden files
@@ -60,7 +61,7 @@ def listing(directory, pattern):
 
 
 def overview(directory):
-    """Returns a table of the kinds or modules, each with the first sentence of its page."""
+    """Returns a table of the kinds, each with the first sentence of its page."""
     rows = ""
     for path in children_of(directory):
         name, summary = re.search(r"(?ms)^# (.*?)\n\n(.*?\.)\s", path.read_text("utf-8")).groups()
@@ -70,7 +71,7 @@ def overview(directory):
 
 def markdown_of(path):
     """Returns a path's page. A linked source file gets one, too, so that the site needs no forge."""
-    if path in (KINDS, MODULES):
+    if path == KINDS:
         return overview(path)
     if path.is_dir():
         names = "".join(f"- `{name}`\n" for name in sorted(os.listdir(path)))
@@ -80,8 +81,8 @@ def markdown_of(path):
     markdown = path.read_text("utf-8")
     if path.parent.parent == EXAMPLES:
         return markdown + "\n## Source\n" + listing(path.parent, "**/*.hcl") + listing(path.parent, "**/*.t*pl")
-    if path.parent.parent == MODULES:
-        return markdown + listing(path.parent, "variables.hcl")
+    if path.parent == MODULES:
+        return markdown + listing(MODULE_SOURCES / path.stem, "variables.hcl")
     return markdown
 
 

@@ -112,7 +112,7 @@ func (t topic) text() (string, error) {
 
 // rulesLinkPattern matches a link to a page in docs/reference or to a module's page. Its groups are the link's text, and
 // the page's name for golem explain.
-var rulesLinkPattern = pattern.Of(`\[([^]]*)\]\([\w./]*(?:reference|modules)/([\w-]+)(?:/README)?\.md[^)]*\)`)
+var rulesLinkPattern = pattern.Of(`\[([^]]*)\]\([\w./]*(?:reference|modules)/([\w-]+)\.md[^)]*\)`)
 
 // withPointers ends text with the golem explain commands for names and for the linked pages of rules. It drops the
 // addresses of those links, which a terminal cannot follow.

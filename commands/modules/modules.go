@@ -1,7 +1,8 @@
 // Package modules embeds the modules that golem add installs.
 //
-// Each folder here is one module, in plain HCL. Its README.md begins with a one-sentence summary. The README's first
-// hcl block is a usage example, which must be valid without edits, grant no login and contact no server.
+// Each folder here is one module, in plain HCL. Its page, docs/modules/NAME.md, becomes the README.md of a copy.
+// The page begins with a one-sentence summary. Its first hcl block is a usage example, which must be valid without
+// edits, grant no login and contact no server.
 //
 // A copy records its origin (origin.go), so that an update (update.go) can distinguish the user's edits from golem's
 // changes.
@@ -13,6 +14,9 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"golem/docs"
+	"golem/internal/pattern"
 )
 
 //go:embed admins app auto-updates certificate compose firewall mariadb open-port postgresql pull python-app restic site sshd
@@ -50,8 +54,11 @@ func ForKeyword(word string) string {
 	return ""
 }
 
-// Readme is the file in which a module describes itself.
+// Readme is the file in which a copy has the module's page.
 const Readme = "README.md"
+
+// siblingLink matches the start of a link from one module's page to another's. Its group is that module's name.
+var siblingLink = pattern.Of(`\]\(([\w-]+)\.md`)
 
 // A Module is one of the modules that come with golem.
 type Module struct {
@@ -94,7 +101,12 @@ func readModule(name string) (Module, error) {
 		}
 		files[path.Base(target)] = string(data)
 	}
-	readme := files[Readme]
+	page, err := docs.Files.ReadFile("modules/" + name + ".md")
+	if err != nil {
+		return Module{}, err
+	}
+	readme := siblingLink().ReplaceAllString(string(page), "](../${1}/"+Readme)
+	files[Readme] = readme
 	return Module{
 		Name: name, Readme: readme, files: files,
 		Summary:      strings.Join(strings.Fields(textBetween(readme, "\n\n", "\n\n")), " "),

@@ -45,8 +45,17 @@ func TestEachModuleHasTheFilesOfItsFolderAndItsLinks(t *testing.T) {
 	for _, m := range all {
 		inSource, err := readTree(os.DirFS("."), m.Name)
 		must(t, err)
+		inSource[Readme] = m.Readme
 		if !maps.Equal(m.files, inSource) {
 			t.Errorf("%s has %v, and its folder %v", m.Name, slices.Sorted(maps.Keys(m.files)), slices.Sorted(maps.Keys(inSource)))
 		}
+	}
+}
+
+func TestACopysReadmeLinksToTheCopyBesideIt(t *testing.T) {
+	firewall, err := readModule("firewall")
+	must(t, err)
+	if readme := firewall.files[Readme]; !strings.Contains(readme, "](../open-port/README.md)") {
+		t.Errorf("the README of firewall has no link to that of open-port:\n%s", readme)
 	}
 }

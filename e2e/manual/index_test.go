@@ -14,7 +14,7 @@ func TestTheIndexListsEveryPage(t *testing.T) {
 	index := harness.ReadPage(t, "../../docs/README.md")
 	for _, page := range pages(t) {
 		dir, name := filepath.Dir(page), strings.TrimPrefix(page, "../../docs/")
-		needsRow := (dir == "../../docs" && name != "README.md") || dir == "../../docs/reference"
+		needsRow := (dir == "../../docs" && name != "README.md") || dir == "../../docs/reference" || dir == "../../docs/modules"
 		if needsRow && !strings.Contains(index, "]("+name+")") {
 			t.Errorf("docs/README.md has no link to %s", name)
 		}

@@ -86,7 +86,7 @@ func testBoughtCertificate(t *testing.T, h *machine.HostWithPast) {
 		h.Sh(fmt.Sprintf(`cd %s; openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days %d -subj /CN=%s -keyout key -out chain.pem 2>&1
 echo 'tls_key = <<END' | cat - key >key.auto.vars.hcl; echo END >>key.auto.vars.hcl`, machine.Site, days, name))
 	}
-	recipe := harness.Snippet(t, harness.ReadPage(t, machine.ModulesDir+"/site/README.md"), "bought")
+	recipe := harness.Snippet(t, harness.ReadPage(t, "../../docs/modules/site.md"), "bought")
 	h.Declare(hurried + recipe)
 	buy("expiring", 5)
 	h.Apply()
@@ -114,7 +114,7 @@ func testAccess(t *testing.T, h *machine.HostWithPast) {
 	hash, err := bcrypt.GenerateFromPassword([]byte("bobs own"), bcrypt.MinCost)
 	h.Check(err)
 	const url, chosen = "http://staging.example.org", `pä$$ "word" #1`
-	recipe := harness.Snippet(t, harness.ReadPage(t, machine.ModulesDir+"/site/README.md"), "private")
+	recipe := harness.Snippet(t, harness.ReadPage(t, "../../docs/modules/site.md"), "private")
 	recipe = strings.Replace(recipe, "value }", fmt.Sprintf("value, bob = %q, cyd = %q, dan = \"dan:%[1]s\" }", hash, chosen), 1)
 	recipe = strings.Replace(recipe, "certificate = scroll.certificate.files", `trusted_proxies = ["127.0.0.1"]`, 1)
 	// The packages of nginx.org have another user than Debian's.

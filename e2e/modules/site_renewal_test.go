@@ -32,7 +32,7 @@ func TestADomainKeepsItsValidCertificate(t *testing.T) {
 	m := machine.BootProxied(t)
 	m.Sh(authorityScript)
 	m.AddModules("site")
-	recipe := harness.Snippet(t, harness.ReadPage(t, machine.ModulesDir+"/site/README.md"), "bought")
+	recipe := harness.Snippet(t, harness.ReadPage(t, "../../docs/modules/site.md"), "bought")
 	const both, signed, selfSigned = "DNS:example.org,DNS:*.example.org", "-CA middle.pem -CAkey middle.key -days ", "-signkey key -days 90"
 	issue := func(name, domains, signature, intermediate string) {
 		m.Sh(fmt.Sprintf(issueScript, machine.Site, name, domains, signature, intermediate))

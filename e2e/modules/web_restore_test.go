@@ -143,7 +143,7 @@ func TestARestoreThatGoesWrongLosesNothing(t *testing.T) {
 		s.fails(restoreProgram+" shop /root/FILE", "could not use the tables")
 		s.has(asMigrated)
 
-		for line := range strings.Lines(s.Read(machine.Site + "/modules/postgresql/README.md")) {
+		for line := range strings.Lines(harness.ReadPage(s.T, "../../docs/modules/postgresql.md")) {
 			if command, found := strings.CutPrefix(line, "sudo -iu postgres "); found {
 				s.Sh("cd /root; runuser -u postgres -- env -C / " + command)
 			}

@@ -34,7 +34,7 @@ func TestTheExampleFleetHasTodaysModules(t *testing.T) {
 		harness.NoError(t, err)
 		for _, file := range files {
 			copied := filepath.Join("../../examples/fleet/modules", module, file.Name())
-			if file.Name() != "README.md" && harness.ReadPage(t, copied) != harness.ReadPage(t, filepath.Join(machine.ModulesDir, module, file.Name())) {
+			if harness.ReadPage(t, copied) != harness.ReadPage(t, filepath.Join(machine.ModulesDir, module, file.Name())) {
 				t.Errorf("%s is old; run golem add --update in examples/fleet", copied)
 			}
 		}

@@ -48,17 +48,16 @@ func build(t *testing.T, dir string) string {
 	return filepath.Join(dir, "dist/site")
 }
 
-// smallRepository returns a repository whose only guide and only module have this text.
+// smallRepository returns a repository whose only guide and only kind have this text.
 func smallRepository(t *testing.T, text string) string {
 	t.Helper()
 	dir := t.TempDir()
 	for name, content := range map[string]string{
 		"README.md":          "# golem\n",
 		"examples/README.md": "# Examples\n",
-		"docs/README.md":     "# Manual\n\n## Pages\n\n| [Guide](guide.md) | [Modules](../commands/modules) |\n",
+		"docs/README.md":     "# Manual\n\n## Pages\n\n| [Guide](guide.md) | [Kinds](kinds) |\n",
 		"docs/guide.md":      text,
-
-		"commands/modules/web/README.md": text,
+		"docs/kinds/web.md":  text,
 	} {
 		path := filepath.Join(dir, name)
 		check(t, os.MkdirAll(filepath.Dir(path), 0o755))

@@ -44,7 +44,7 @@ func TestTheSite(t *testing.T) {
 	t.Run("FitsEachScreenWithPicturesAndHighlightedCode", func(t *testing.T) {
 		for _, width := range []int{phone, desktop} {
 			views := browse(t, site, width, "index.html", "architecture.html", "deploy.html#node", "commands.html",
-				"kinds/file.html#arguments", "modules/index.html", "modules/restic.html")
+				"kinds/file.html#arguments", "kinds/index.html", "modules/restic.html")
 			if views["index.html"].Pictures != 1 || views["architecture.html"].Pictures != 1 {
 				t.Error("the README or the architecture lacks its picture")
 			}
@@ -56,8 +56,8 @@ func TestTheSite(t *testing.T) {
 
 	t.Run("NavigationHasEveryGuideKindAndModule", func(t *testing.T) {
 		navigation := browse(t, site, desktop, "manual.html")["manual.html"].Navigation
-		toURL := strings.NewReplacer("docs/", "", "commands/", "", "/README.md", ".html", ".md", ".html")
-		for _, pattern := range []string{"docs/[a-z]*.md", "docs/reference/*.md", "docs/kinds/*.md", "commands/modules/*/README.md"} {
+		toURL := strings.NewReplacer("docs/", "", ".md", ".html")
+		for _, pattern := range []string{"docs/[a-z]*.md", "docs/reference/*.md", "docs/kinds/*.md", "docs/modules/*.md"} {
 			pages, err := fs.Glob(os.DirFS(repository), pattern)
 			if len(pages) == 0 {
 				t.Fatalf("no page matches %s: %v", pattern, err)
@@ -108,18 +108,18 @@ func checkLinks(t *testing.T, site string) {
 	}
 }
 
-func TestHTMLInAPageOrAModuleStaysText(t *testing.T) {
+func TestHTMLInAPageOrAKindsSummaryStaysText(t *testing.T) {
 	const text = "# <marquee>title</marquee>\n\nA banner <marquee>sentence</marquee>. <!-- TestMarker -->\n\n" +
 		"## A banner <marquee>heading</marquee>\n\n<script>document.write('<marquee>')</script>\n\n" +
 		"<!-- run: Marker -->\n```hcl\n# <marquee>code</marquee> <!-- quoted -->\n```\n\n| \"><marquee> |\n|---|\n| <marquee>cell |\n"
-	views := browse(t, build(t, smallRepository(t, text)), desktop, "guide.html", "modules/web.html", "modules/index.html", "?banner")
+	views := browse(t, build(t, smallRepository(t, text)), desktop, "guide.html", "kinds/web.html", "kinds/index.html", "?banner")
 	for step, v := range views {
 		harness.SaysAll(t, v.Text, "<marquee>title</marquee>", "<marquee>sentence</marquee>")
 		if slices.Contains(v.Tags, "marquee") || strings.Contains(v.Text, "Marker") {
 			t.Errorf("%s runs the page's HTML, or shows a comment:\n%s", step, v.Text)
 		}
 	}
-	for _, page := range []string{"guide.html", "modules/web.html"} {
+	for _, page := range []string{"guide.html", "kinds/web.html"} {
 		harness.SaysAll(t, views[page].Text, "<script>document.write", "<marquee>code</marquee> <!-- quoted -->", "<marquee>cell")
 	}
 }
