@@ -1,7 +1,7 @@
 // Package hostname implements the kind "hostname". It manages the kernel's current host name, and the name in
 // /etc/hostname for the next boot.
 //
-// It is the smallest kind, and the model for new ones (see "A new kind" in CONTRIBUTING.md). kind.go defines and validates
+// It is the smallest kind, and the model for new ones (see docs/new-kind.md). kind.go defines and validates
 // the arguments. hostname.go implements single.Resource, and package single derives the plan, the journal's steps and the
 // undo from that. traits.go has the decisions that the engine asks of every kind, type.go makes the resource type, and
 // conformance_test.go runs the laws of package laws.
