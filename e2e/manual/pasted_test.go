@@ -54,8 +54,8 @@ func followREADME(t *testing.T, m *machine.Machine, p *manualPage) {
 	replay(m, p.snippet("mistake"), 3)
 	harness.Says(t, m.Page(8080), "<h1>Hello from ")
 	harness.Says(t, m.Read("/etc/nginx/conf.d/site.conf"), "listen")
-	paste(m, "sed -i s/lisen/listen/ web.hcl")
-	replay(m, p.snippet("wrong"), 3)
+	paste(m, "sed -i 's/lisen/listen/; s,root /srv/www,root /srv/ww,' web.hcl")
+	harness.Says(t, m.Golem(3, "apply", "--auto-approve", "/root/web.hcl").Stdout, "rolled back")
 	harness.Says(t, m.Page(8080), "<h1>Hello from ")
 	m.Write("/root/web.hcl", p.snippet("scroll"))
 	replay(m, p.snippet("mistake"), 3) // the later pages look at this failure

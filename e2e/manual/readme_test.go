@@ -2,6 +2,8 @@ package manual
 
 import (
 	"os/exec"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -24,16 +26,24 @@ func TestMakeTryShowsThatTheTreeComesBack(t *testing.T) {
 }
 
 func TestTheREADMEHasTheFiguresOfThePageOnPerformance(t *testing.T) {
-	_, table, _ := strings.Cut(sectionAt(harness.ReadPage(t, "../../docs/performance.md"), "#a-real-server"), "---:|\n")
-	rows, _, _ := strings.Cut(table, "\n\n")
-	if rows == "" {
-		t.Fatal("docs/performance.md has no table of a real server")
+	figuresOf := func(text string) []string { return regexp.MustCompile(`\d+(\.\d+)?`).FindAllString(text, -1) }
+	measured := figuresOf(harness.ReadPage(t, "../../docs/performance.md"))
+	quoted := figuresOf(sectionAt(harness.ReadPage(t, "../../README.md"), "#speed"))
+	if len(quoted) == 0 {
+		t.Fatal("the README has no figure of speed")
 	}
-	harness.Says(t, sectionAt(harness.ReadPage(t, "../../README.md"), "#speed"), rows)
+	for _, figure := range quoted {
+		if !slices.Contains(measured, figure) {
+			t.Errorf("the README has the figure %s, which docs/performance.md lacks", figure)
+		}
+	}
 }
 
-func TestTheREADMEsFirstScreenHasAScrollItsPlanAndTwoCommands(t *testing.T) {
+func TestTheREADMEShowsAScrollItsPlanAndAMistakeBeforeTheInstallation(t *testing.T) {
 	const screen = 45 // lines
-	lines := strings.Split(harness.ReadPage(t, "../../README.md"), "\n")
-	harness.SaysAll(t, strings.Join(lines[:screen], "\n"), "```hcl", "# golem plan", "\nPlan: ", "\nmake try ", "\nmake test ")
+	page := harness.ReadPage(t, "../../README.md")
+	harness.SaysAll(t, strings.Join(strings.Split(page, "\n")[:screen], "\n"), "```hcl", "# golem plan", "\nPlan: ", "`make try`")
+	reasons, installation, _ := strings.Cut(page, "\n## Install it\n")
+	harness.Says(t, reasons, "\n## When you make a mistake\n")
+	harness.SaysAll(t, installation, "\nmake try ", "\nmake test ")
 }
