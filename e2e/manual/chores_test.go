@@ -21,11 +21,12 @@ type chore struct {
 
 func TestTwentyChoresTakeEffectAndAreUndoneInTheRunningSystem(t *testing.T) {
 	steady.Chores.Only(t, "it boots twenty hosts")
-	page := openPage(t, "../../docs/base-system.md")
+	software := openPage(t, "../../docs/software.md")
 	for _, name := range []string{"apache modules", "password file", "ufw"} {
-		page.snippet(name) // TestTheRecipesForApacheAndUfwWorkAsPasted has a host with these programs
+		software.snippet(name) // TestTheRecipesForApacheAndUfwWorkAsPasted has a host with these programs
 	}
-	for _, c := range append(networkChores(page), otherChores(page)...) {
+	network, base := openPage(t, "../../docs/network.md"), openPage(t, "../../docs/base-system.md")
+	for _, c := range append(networkChores(network), otherChores(base, software)...) {
 		t.Run(c.name, c.test)
 	}
 }
@@ -109,7 +110,7 @@ func networkChores(page *manualPage) []chore {
 	}
 }
 
-func otherChores(page *manualPage) []chore {
+func otherChores(page, software *manualPage) []chore {
 	return []chore{
 		{
 			name: "time", scroll: page.snippet("time"), setup: "systemctl start chrony", waits: "chrony.service",
@@ -151,7 +152,7 @@ func otherChores(page *manualPage) []chore {
 				m.Repo(toyCockpit("1.0", "bridge"), machine.Package{Name: "bridge"})
 				m.SignedRepo("/srv/backports", toyCockpit("2.0", "bridge (>= 2.0)"), machine.Package{Name: "bridge", Version: "2.0"})
 			},
-			scroll: strings.Replace(page.snippet("backports"), `"http://deb.debian.org/debian"`, `"file:/srv/backports"`+"\n"+`options = { Trusted = "yes" }`, 1),
+			scroll: strings.Replace(software.snippet("backports"), `"http://deb.debian.org/debian"`, `"file:/srv/backports"`+"\n"+`options = { Trusted = "yes" }`, 1),
 		},
 		{
 			name: "a release archive", setup: "tar czf tool.tar.gz -C /usr/bin echo", probe: "tool works", want: "works",
@@ -159,7 +160,7 @@ func otherChores(page *manualPage) []chore {
 			link "/usr/local/bin/tool" { target = "/opt/tool/echo" }`,
 		},
 		{
-			name: "alternatives", scroll: page.snippet("alternatives"),
+			name: "alternatives", scroll: software.snippet("alternatives"),
 			probe: "readlink -f /usr/bin/editor; update-alternatives --query editor | grep Status", want: "vim.tiny",
 		},
 		{
@@ -192,12 +193,12 @@ func otherChores(page *manualPage) []chore {
 			}`,
 		},
 		{
-			name: "2,000 files", scroll: page.snippet("copy"), setup: "mkdir public; seq 2000 | split -l 1 -a 3 - public/",
+			name: "2,000 files", scroll: software.snippet("copy"), setup: "mkdir public; seq 2000 | split -l 1 -a 3 - public/",
 			probe: "ls /srv/www | wc -l", want: "2000",
 		},
 		{
 			name: "pipx with npm", setup: buildToyTools, probe: "su nobody -s /bin/sh -c 'httpie; greet'", want: "from pipx\nfrom npm",
-			scroll: page.snippet("pipx") + `command "greet" {
+			scroll: software.snippet("pipx") + `command "greet" {
 				run     = ["npm", "install", "--global", "--offline", "/srv/tools/greet.tgz"]
 				capture = true
 			}`,

@@ -126,7 +126,7 @@ func followAnsible(t *testing.T, m *machine.Machine, p *manualPage) {
 	t.Helper()
 	m.Must("apt-get", "install", "-y", "nginx-light", "sudo")
 	var scroll strings.Builder
-	recipes := harness.ReadPage(t, "../../docs/base-system.md")
+	recipes := harness.ReadPage(t, "../../docs/software.md") + harness.ReadPage(t, "../../docs/base-system.md")
 	scroll.WriteString(harness.Snippet(t, recipes, "copy") + harness.Snippet(t, recipes, "timer"))
 	for _, found := range fencedBlock.FindAllStringSubmatch(p.text, -1) {
 		if found[1] == "hcl" && !p.taken[found[2]] {

@@ -12,7 +12,7 @@ func TestTheRecipesForApacheAndUfwWorkAsPasted(t *testing.T) {
 	t.Parallel()
 	m := machine.HostWithArchive(t, []string{"apache2", "ufw"})
 	m.Sh("DEBIAN_FRONTEND=noninteractive apt-get install -y apache2 ufw; ufw limit 80/tcp comment web")
-	page := harness.ReadPage(t, "../../docs/base-system.md")
+	page := harness.ReadPage(t, "../../docs/software.md")
 	const look = "apache2ctl -M; ls /etc/apache2; ufw show added"
 	before, pid := m.Sh(look), m.PID("apache2.service")
 
