@@ -45,7 +45,7 @@
 //
 // A failed leaf, a recovery and an automatic rollback all use the undoer (undo.go), which needs no scroll and no
 // plan. They then fire the steps' triggers again (undo_triggers.go), and watch all units together
-// (shared_watch.go). If an undo fails, every later run retries it (ADR 0014). In contrast, "golem rollback" is an
+// (shared_watch.go). If an undo fails, every later run retries it (docs/design/undo.md). In contrast, "golem rollback" is an
 // ordinary run, with a scroll that is rebuilt from an earlier revision. Package revisions chooses that revision.
 //
 // This package imports no kind of resource. It asks port.ResourceType.

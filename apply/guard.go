@@ -24,7 +24,7 @@ const (
 	ignoreWorse     = "ignore"
 )
 
-// A healthGuard compares the host's health before a run's first change with its health at the end (ADR 0098). Its
+// A healthGuard compares the host's health before a run's first change with its health at the end (docs/design/checks.md). Its
 // baseline is nil if the run makes no comparison.
 type healthGuard struct {
 	healthChecker

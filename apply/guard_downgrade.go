@@ -13,7 +13,7 @@ import (
 )
 
 // A rollback only reports the checks that it breaks. The exception is an old version of a package that fails on migrated
-// data: its leaf is undone, so that the host ends on the version that can run (ADR 0178).
+// data: its leaf is undone, so that the host ends on the version that can run (docs/design/checkpoints.md).
 
 const unitCheckPrefix = "unit:"
 

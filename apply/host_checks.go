@@ -17,7 +17,7 @@ import (
 	"golem/state"
 )
 
-// HostChecks compares a host's health before and after changes on other hosts (ADR 0159). It runs the checks of the
+// HostChecks compares a host's health before and after changes on other hosts (docs/design/rollouts.md). It runs the checks of the
 // applied scrolls, and the built-in checks of units. The other built-in checks read only this host's files.
 type HostChecks struct {
 	checker healthChecker

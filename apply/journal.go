@@ -15,7 +15,7 @@ import (
 	"golem/state"
 )
 
-// The journal must not record work as done or undone before that work is on disk (ADR 0041). Reconcilers need no code
+// The journal must not record work as done or undone before that work is on disk (docs/design/journal.md). Reconcilers need no code
 // for this: the host is marked as unsynced whenever one writes, and journalWriter.commit syncs it first.
 
 // A journalWriter writes to the journal. It queues the writes that can wait, so that they share the next transaction.
@@ -190,7 +190,7 @@ func ClearStepLogs(j *state.Journal, h *host.Host) error {
 	return j.ClearLogs(0)
 }
 
-// journalMovedDirs records the directories that somebody moved and replaced by a link (ADR 0102). These records remain
+// journalMovedDirs records the directories that somebody moved and replaced by a link. These records remain
 // even if the run fails.
 func (e *engine) journalMovedDirs() error {
 	if len(e.plan.MovedDirs) == 0 {

@@ -203,7 +203,7 @@ func (x *executor) verifyEnd(ctx context.Context, leaves ...string) error {
 	return ctx.Err() // an interrupt during the leaf's last step
 }
 
-// commitLeaf journals the end of a leaf that succeeded. The last leaf shares the revision's transaction (ADR 0007).
+// commitLeaf journals the end of a leaf that succeeded. The last leaf shares the revision's transaction.
 func (x *executor) commitLeaf(run *leafRun, last bool) error {
 	r := x.report.leaf(run.leaf.Path)
 	x.closeNotes()

@@ -14,7 +14,7 @@ import (
 	"golem/state"
 )
 
-// A leafGroup applies consecutive leaves that share one reload or restart, and one watch (ADR 0203). Their steps stay
+// A leafGroup applies consecutive leaves that share one reload or restart, and one watch (docs/design/triggers.md). Their steps stay
 // intended until that watch is over, so a recovery undoes them all. If anything fails after the shared action, the group
 // undoes its leaves, and bisects them for the one to apply alone.
 type leafGroup struct {

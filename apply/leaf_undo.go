@@ -263,7 +263,7 @@ func (x *executor) undoPartOfLeaf(ctx context.Context, leaf string, steps []*sta
 	return u.isComplete(), nil
 }
 
-// Some glyphs imply others, as a mount implies its line in /etc/fstab (ADR 0028). An implied glyph must not outlive its
+// Some glyphs imply others, as a mount implies its line in /etc/fstab (docs/design/language.md). An implied glyph must not outlive its
 // failed parent, even in a kept leaf: the line of a failed mount could stop the next boot.
 
 // undoOrphans undoes each implied glyph, like a mount's fstab line, whose parent glyph failed or was not reached. It

@@ -17,7 +17,7 @@ import (
 	"golem/state"
 )
 
-// A Bar blocks an unattended run from repeating a change that was rolled back (ADR 0104). Options.Again overrides it.
+// A Bar blocks an unattended run from repeating a change that was rolled back (docs/design/rollbacks.md). Options.Again overrides it.
 // The norepeat*.go files derive these blocks from the journal.
 type Bar struct {
 	Lineage  string    `json:"lineage"`

@@ -28,7 +28,7 @@ import (
 )
 
 // A migration that was cut off may have changed half of the data, and a second run would change that half again. So the
-// journal has an openMigration from before each migration starts until golem has seen it exit (ADR 0209).
+// journal has an openMigration from before each migration starts until golem has seen it exit (docs/design/rollbacks.md).
 
 // An openMigration is a migration that began, and whose end golem has not seen.
 type openMigration struct {

@@ -95,7 +95,7 @@ func isUndoneForOtherHost(back *state.Revision, undone []*state.Revision) bool {
 }
 
 // A Retry is a run that repeats a version which --rollback-all undid for another host's sake. Only the commit is new, so
-// a rollout looks for a correction on its other hosts (ADR 0166).
+// a rollout looks for a correction on its other hosts (docs/design/rollouts.md).
 type Retry struct {
 	Revision int    `json:"Revision"` // the revision of the rollback
 	Broke    string `json:"Broke"`    // the rollback's state.Origin.Broke

@@ -18,7 +18,7 @@ import (
 )
 
 // A light leaf only writes files, and starts, restarts or reloads units. It stays open during its watch, and the next
-// light leaf begins (ADR 0181). An open leaf's steps stay intended in the journal, so a recovery undoes all open leaves.
+// light leaf begins (docs/design/services.md). An open leaf's steps stay intended in the journal, so a recovery undoes all open leaves.
 
 // lightWork is the work of a light leaf, of a group of such leaves, or of a leaf's late triggers.
 type lightWork struct {

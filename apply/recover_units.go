@@ -16,8 +16,8 @@ import (
 	"golem/state"
 )
 
-// A recovery starts the units that went down in an action of the crashed run (ADR 0202). If one of them does not work, the
-// recovery undoes the finished leaves that fired its trigger, as the run would have done (ADR 0204).
+// A recovery starts the units that went down in an action of the crashed run (docs/design/services.md). If one of them does not work, the
+// recovery undoes the finished leaves that fired its trigger, as the run would have done (docs/design/triggers.md).
 
 // startNotedUnits starts the units that a crashed run's notes name, and adds them to the undo's watch.
 func (rc *recoverer) startNotedUnits(w *port.World, run int64, u *undoRequest) {

@@ -11,7 +11,7 @@ import (
 	"golem/state"
 )
 
-// A run never removes, stops or unmounts anything that its approved plan keeps (ADR 0058). Kinds built on package
+// A run never removes, stops or unmounts anything that its approved plan keeps (docs/design/plans.md). Kinds built on package
 // single ensure that themselves. checkApproved enforces it for all kinds.
 
 // An unapprovedError means that a turn would remove or stop something that the approved plan keeps.

@@ -15,7 +15,7 @@ import (
 	"golem/state"
 )
 
-// restoredTimes makes restored files look new while their triggers fire (ADR 0212). An undo gives a file its old
+// restoredTimes makes restored files look new while their triggers fire (docs/design/triggers.md). An undo gives a file its old
 // modification time, and a server like bind does not reload a file that is older than the one that it has loaded.
 //
 // The journal has each old time before the file's time changes, so a recovery can restore it. A failure is only noted.

@@ -19,8 +19,8 @@ import (
 	"golem/state"
 )
 
-// A rollback with data is a rollback with a move in front (ADR 0154). After the approval, golem stops the services and moves
-// the data. It then plans again, so that the ordinary run restores the code and starts the services.
+// A rollback with data is a rollback with a move in front (docs/design/checkpoints.md). After the approval, golem stops the
+// services and moves the data. It then plans again, so that the ordinary run restores the code and starts the services.
 
 // FindTargetOn is FindTarget for a rollback that may restore data, too.
 func FindTargetOn(on *host.Host, journal revisions.CheckpointReader, lineage string, back revisions.Back, interrupted bool) (*revisions.Target, error) {

@@ -13,7 +13,7 @@ import (
 	"golem/reconcilers/port"
 )
 
-// A scheduler runs the open leaves in turns, as package overlap decides (ADR 0181). Each open leaf is a coroutine that
+// A scheduler runs the open leaves in turns, as package overlap decides (docs/design/services.md). Each open leaf is a coroutine that
 // gives way only in the methods of waits.go, so only one leaf runs at a time, and never in the middle of a step.
 type scheduler struct {
 	host    *host.Host

@@ -11,7 +11,7 @@ import (
 	"golem/state"
 )
 
-// Several leaves may declare the same key. The plan assumes that all of them succeed (ADR 0088). This file tracks the
+// Several leaves may declare the same key. The plan assumes that all of them succeed (docs/design/shared-keys.md). This file tracks the
 // actual state of such keys, so that a leaf can take over the change of an earlier leaf that failed.
 
 // sharedKeys tracks the current state of the keys that several leaves declare.

@@ -13,7 +13,7 @@ import (
 	"golem/state"
 )
 
-// Several scrolls may declare the same key (ADR 0134). When a scroll begins or stops to do so, the journal gets a step,
+// Several scrolls may declare the same key (docs/design/shared-keys.md). When a scroll begins or stops to do so, the journal gets a step,
 // even if the host does not change.
 
 // labelSharedParts rewrites a step's changes to keys that other scrolls declare, as changes of this scroll. The

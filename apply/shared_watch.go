@@ -10,7 +10,7 @@ import (
 	"golem/scrolls"
 )
 
-// A sharedWatch lets several actions start their units first, and then watches all units together (ADR 0180). Unlike in a
+// A sharedWatch lets several actions start their units first, and then watches all units together (docs/design/services.md). Unlike in a
 // leaf's own watch, each action fails alone. It serves undos, late triggers, and the triggers of removed glyphs.
 type sharedWatch struct {
 	world     *port.World

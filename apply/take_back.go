@@ -15,7 +15,7 @@ import (
 	"golem/state"
 )
 
-// A redoneError means that a step stays applied, because a compose project or a package does not work without it (ADR 0151, 0178).
+// A redoneError means that a step stays applied, because a compose project or a package does not work without it.
 type redoneError struct{ Err error }
 
 func (e *redoneError) Error() string { return e.Err.Error() }
@@ -26,7 +26,7 @@ func (e *redoneError) Unwrap() error { return e.Err }
 // it could not undo. After a failure, it skips the older changes to the same resource. Services and containers are
 // stopped in that same order, but restored last. The callback runs each action, and may retry it. A resource that
 // somebody has removed stays removed. The error of a step that was applied again is a redoneError. Each undo is read
-// back with look, and one that has not taken effect has failed (ADR 0211).
+// back with look, and one that has not taken effect has failed.
 func takeBack(
 	ctx context.Context, w *port.World, store port.Store, look *readback.Look, steps []*state.Step, try func(s *state.Step, act func() error) error,
 ) map[*state.Step]error {

@@ -20,7 +20,7 @@ import (
 	"golem/state"
 )
 
-// An undoRequest is a request to undo steps without a plan (ADR 0097). undoSteps fills in the result.
+// An undoRequest is a request to undo steps without a plan (docs/design/undo.md). undoSteps fills in the result.
 type undoRequest struct {
 	steps   []*state.Step // oldest first
 	cause   undoCause

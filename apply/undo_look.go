@@ -11,7 +11,7 @@ import (
 	"golem/state"
 )
 
-// An undoLook checks that the removals of a run, and all changes of a rollback, have taken effect (ADR 0211). For an undo
+// An undoLook checks that the removals of a run, and all changes of a rollback, have taken effect (docs/design/undo.md). For an undo
 // without a plan, undoer.restoreSteps does the same.
 type undoLook struct {
 	look       *readback.Look

@@ -6,7 +6,7 @@ import (
 	"golem/state"
 )
 
-// unitNotes keeps the journal up to date with the notes of a queue, which say that a unit ran before an action (ADR 0202).
+// unitNotes keeps the journal up to date with the notes of a queue, which say that a unit ran before an action (docs/design/services.md).
 type unitNotes struct {
 	queue   *due.Queue
 	journal *state.Journal

@@ -12,7 +12,7 @@ import (
 	"golem/scrolls"
 )
 
-// A unitWatch is one waiting period in which all units that a leaf started must stay up (ADR 0060). The units are in
+// A unitWatch is one waiting period in which all units that a leaf started must stay up (docs/design/services.md). The units are in
 // World.Started.
 type unitWatch struct {
 	startCount int            // the value of StartedUnits.Added at lastStart

@@ -11,7 +11,7 @@ import (
 )
 
 // The checkpoints of upgrades belong to port.UpgradeLineage. Its revisions declare nothing, so each checkpoint names the
-// version of its package instead, and the plan of `rollback --upgrade --data` finds the way to that version (ADR 0179).
+// version of its package instead, and the plan of `rollback --upgrade --data` finds the way to that version (docs/design/checkpoints.md).
 
 // setVersions gives checkpoints the versions that their packages have before a plan, if that is an upgrade or its rollback.
 func setVersions(p *plan.Plan, checkpoints ...*checkpoint.Checkpoint) {

@@ -9,7 +9,7 @@ import (
 	"golem/state"
 )
 
-// Expand returns a scroll in which glyphs like package patterns are replaced by the glyphs that they match (ADR 0064).
+// Expand returns a scroll in which glyphs like package patterns are replaced by the glyphs that they match.
 // An explicit declaration of a key wins over an expanded one. Expand also sets MovedFrom on the glyphs of renamed
 // blocks, and on commands that have only moved.
 //

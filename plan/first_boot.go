@@ -11,7 +11,7 @@ import (
 )
 
 // A glyph that waits for the boot is left out of the run, like an excluded one. Triggers and checks that wait become pending in
-// the journal, and stay so. The first plan on the booted host then finds all of that as ordinary work (ADR 0185).
+// the journal, and stay so. The first plan on the booted host then finds all of that as ordinary work (docs/design/images.md).
 
 // leaveOutWaiting removes the glyphs that wait from the selection.
 func (pl *planner) leaveOutWaiting() {

@@ -7,7 +7,7 @@ import (
 	"golem/reconcilers/port"
 )
 
-// Consecutive leaves that only write files for one unit share a reload or restart (ADR 0203). The first of them would
+// Consecutive leaves that only write files for one unit share a reload or restart (docs/design/triggers.md). The first of them would
 // fire the trigger by itself. A leaf between them that changes nothing belongs to the group, too.
 
 // A leafGroup holds the leaves that share the action Plan.Due[at].

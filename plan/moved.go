@@ -11,7 +11,7 @@ import (
 )
 
 // The key of a command includes the path of its module (scrolls.Kind.Local). This file recognises a command that has
-// only moved into, out of or between modules, so that it is neither undone nor run again (ADR 0173).
+// only moved into, out of or between modules, so that it is neither undone nor run again (docs/design/commands.md).
 
 // A localGlyph is a glyph of a kind with Kind.Local, together with its leaf.
 type localGlyph struct {

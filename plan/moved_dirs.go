@@ -12,7 +12,7 @@ import (
 )
 
 // followMovedDirs finds the directories that the root user has moved and replaced by symlinks, and rewrites their paths
-// in the snapshot's records (ADR 0102).
+// in the snapshot's records.
 func (pl *planner) followMovedDirs() error {
 	picks, err := pl.Choice.Pick(pl.Scroll, pl.Lineage, pl.snap.Applied)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"golem/state"
 )
 
-// A NewSource is a glyph that has a new URL and its old checksum. The apply must download that URL to prove it (ADR 0210),
+// A NewSource is a glyph that has a new URL and its old checksum. The apply must download that URL to prove it (docs/design/files.md),
 // although the host stays as it is.
 type NewSource struct {
 	Turn     *port.Turn

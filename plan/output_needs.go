@@ -12,7 +12,7 @@ import (
 )
 
 // needsByLeaf maps each leaf to the leaves that it depends on in this run. These include its declared needs. If a
-// module's output causes a change in the leaf, they also include that module's required, earlier leaves (ADR 0115).
+// module's output causes a change in the leaf, they also include that module's required, earlier leaves.
 func (p Part) needsByLeaf() map[string][]string {
 	needs, above := map[string][]string{}, map[string][]*scrolls.Leaf{}
 	for i, leaf := range p.Scroll.Leaves {

@@ -159,7 +159,7 @@ func (pl *planner) simulateRecovery() error {
 	return nil
 }
 
-// listUnwatchedUnits adds to Plan.Recovers the units for which a recovery may undo finished leaves (ADR 0204).
+// listUnwatchedUnits adds to Plan.Recovers the units for which a recovery may undo finished leaves.
 func (pl *planner) listUnwatchedUnits() {
 	recovery, dead := pl.plan.Recovers, pl.snap.Dead
 	if recovery == nil || dead == nil || len(dead.Settled) == 0 {

@@ -12,7 +12,7 @@ import (
 	"golem/state"
 )
 
-// Several scrolls on a host may declare one key (ADR 0134). The plan treats the other scrolls' declarations like those
+// Several scrolls on a host may declare one key (docs/design/shared-keys.md). The plan treats the other scrolls' declarations like those
 // of leaves that the run excludes: they are part of the merged glyph (shared.go). Only an outdated one changes.
 
 // viewSharedKeys lists each key that this scroll shares, or is about to share, only once in the snapshot: as an applied

@@ -7,7 +7,7 @@ import (
 )
 
 // A command glyph that is run by its trigger counts as changed, so it sets off the triggers that watch it. Only
-// triggers declared below the command are set off, so a chain has no cycle and fires in one pass (ADR 0092).
+// triggers declared below the command are set off, so a chain has no cycle and fires in one pass (docs/design/triggers.md).
 
 // canStartChain reports whether firing t can set off other triggers.
 func canStartChain(t port.Trigger) bool { return t.Action == "run" }

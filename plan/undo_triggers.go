@@ -11,7 +11,7 @@ import (
 )
 
 // UndoTriggers returns the triggers that an undo fires for the keys that it restores, in firing order. A failed leaf, a
-// recovery, an automatic rollback and golem rollback all use it (ADR 0135).
+// recovery, an automatic rollback and golem rollback all use it.
 //
 // The two lists hold the triggers from both sides of the undo, each in its scroll's order. A trigger watches the keys of
 // both sides. Where the orders differ, the first list decides. isRemoved reports whether the undo removes a trigger's

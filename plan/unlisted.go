@@ -8,7 +8,7 @@ import (
 	"golem/reconcilers/port"
 )
 
-// Without --verbose, a plan only counts the parts of a module that take nothing from the host (ADR 0132).
+// Without --verbose, a plan only counts the parts of a module that take nothing from the host (docs/design/plans.md).
 
 const (
 	maxListedDependencies = 20

@@ -11,7 +11,7 @@ import (
 )
 
 // HCL converts no types for ==, != and contains, so "12" == 12 is false. This file finds the comparisons that cannot
-// hold, by evaluating their sides once more, and comparison_advice.go words the warning (ADR 0228).
+// hold, by evaluating their sides once more, and comparison_advice.go words the warning (docs/design/language.md).
 
 // maxComparisonTries limits how many elements of the enclosing loops are tried for one comparison.
 const maxComparisonTries = 200

@@ -10,7 +10,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// This file adds up a host's scrolls, and tells where one block of an inventory overrides another (ADR 0236).
+// This file adds up a host's scrolls, and tells where one block of an inventory overrides another (docs/design/lists.md).
 
 // AllScrolls returns the paths of ListedScrolls and then of Scrolls, each once. m may be nil.
 func (m *Member) AllScrolls() []string {

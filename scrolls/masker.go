@@ -13,7 +13,7 @@ import (
 )
 
 // A masker re-evaluates a sensitive expression with a placeholder (mask.Token) for each sensitive part, so that a diff
-// can show the rest (ADR 0106). The result has only public values and tokens. Unsupported expressions become tokens.
+// can show the rest (docs/design/secrets.md). The result has only public values and tokens. Unsupported expressions become tokens.
 type masker struct {
 	exprs *evaluator
 	ctx   *hcl.EvalContext

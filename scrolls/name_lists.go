@@ -9,7 +9,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// A list in an argument with Attr.Several is short for one block per member. Only the loader sees the list (ADR 0229).
+// A list in an argument with Attr.Several is short for one block per member. Only the loader sees the list (docs/design/language.md).
 
 // asNameList returns the argument with a list as its type if it takes one and value is one, and otherwise a itself.
 func (a *Attr) asNameList(value cty.Value) *Attr {

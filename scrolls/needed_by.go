@@ -22,7 +22,7 @@ func (r *needsResolver) leavesAboveWithKey(n need) (paths []string) {
 }
 
 // resolveNeededBy makes each leaf with a key that matches n.name need n's scroll. That scroll and the leaves that it
-// needs move above the first such leaf. All other leaves keep their order (ADR 0128).
+// needs move above the first such leaf. All other leaves keep their order.
 func (r *needsResolver) resolveNeededBy(n need) {
 	own, _ := r.leavesOf(n.scroll)
 	moves := r.withAllNeeds(own)

@@ -14,7 +14,7 @@ import (
 	"golem/scrolls/funcs"
 )
 
-// This file traces module outputs to the glyphs that use them (ADR 0115). The rest of the loader treats any cty mark
+// This file traces module outputs to the glyphs that use them (docs/design/language.md). The rest of the loader treats any cty mark
 // as sensitive. So a value that derives from an output has a separate, traced copy with a funcs.TraceMark, and an
 // expression that refers to such a value is evaluated a second time, on the copies.
 

@@ -12,7 +12,7 @@ import (
 	"golem/scrolls/mask"
 )
 
-// A secretTracker learns the sensitive values of one load, and tells each glyph which of them it contains (ADR 0146).
+// A secretTracker learns the sensitive values of one load, and tells each glyph which of them it contains (docs/design/secrets.md).
 // A cty mark covers a whole argument, but a program may print only the password in it.
 type secretTracker struct {
 	// finder has the secrets, and the lines and values inside the declared ones. isSecret tells the former from the latter.

@@ -18,7 +18,7 @@ const (
 // begins or ends with it.
 var plainWord = pattern.Of(`^[A-Za-z][a-z]{2,8}$`)
 
-// Secrets redacts the texts that golem prints (ADR 0042). It hides the sensitive values that were added to it, the
+// Secrets redacts the texts that golem prints (docs/design/secrets.md). It hides the sensitive values that were added to it, the
 // password of every URL, and every private key. The zero value is ready to use, and it is safe for concurrent use.
 //
 // Redact messages before wrapping or encoding them. Do not pass keys, field names or constant strings through it.

@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// Several leaves may declare the same key (ADR 0088). This file validates such declarations, and sum.go merges them.
+// Several leaves may declare the same key (docs/design/shared-keys.md). This file validates such declarations, and sum.go merges them.
 
 // A Share is one leaf's declaration of a key that several leaves declare.
 type Share struct {

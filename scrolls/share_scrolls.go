@@ -7,7 +7,7 @@ import (
 	"golem/internal/phrases"
 )
 
-// Several scrolls on a host may declare the same key (ADR 0134). A merged glyph is always written from the view of one
+// Several scrolls on a host may declare the same key (docs/design/shared-keys.md). A merged glyph is always written from the view of one
 // scroll: its shares have no Scroll, and those of the other scrolls have one.
 
 // SharingRule returns the sentence that names the kinds whose keys several scrolls may declare.

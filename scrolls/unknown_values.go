@@ -20,7 +20,7 @@ type unknownValues struct {
 	scrolls map[string]bool
 	// forEachCount counts the for_each arguments with unknown keys.
 	forEachCount int
-	// followsError is true once the load goes on after an error, only to find more of them (ADR 0230).
+	// followsError is true once the load goes on after an error, only to find more of them.
 	followsError bool
 	// excusedExprs has the expressions that are unknown under Options.Offline, or after an error.
 	excusedExprs map[hcl.Range]bool

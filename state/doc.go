@@ -13,7 +13,7 @@
 //		return tx.Commit(revision)
 //	})
 //
-// Read-only commands call Read, which takes no lock and writes nothing (read.go, ADR 0006). types.go has the values
+// Read-only commands call Read, which takes no lock and writes nothing (read.go). types.go has the values
 // that other packages see, and meta.go the named values that have no table.
 //
 // # Invariants

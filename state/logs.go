@@ -14,7 +14,7 @@ import (
 )
 
 // A log is a file beside the journal. While golem watches a command, it saves there the original of each file that the
-// command changes (ADR 0096). A row in the meta table tracks the log from before the command starts until no undo needs
+// command changes (docs/design/journal.md). A row in the meta table tracks the log from before the command starts until no undo needs
 // it. The file is created before its row and, unless the disk is full, removed after it. A row without a file therefore
 // means a lost log, not a crash.
 
@@ -31,7 +31,7 @@ func StepLog(step int64) LogName { return LogName(fmt.Sprint("step-", step)) }
 // UndoLog names the log of a step's undo.
 func UndoLog(step int64) LogName { return StepLog(step) + ".undo" }
 
-// CommandLog names the log of a step that runs a command directly on the host (a live command, ADR 0045).
+// CommandLog names the log of a step that runs a command directly on the host (a live command).
 func CommandLog(step int64) LogName { return LogName(fmt.Sprint("command-", step)) }
 
 // UpgradeLog names the log of an upgrade, which stays while the ledger has the upgrade.

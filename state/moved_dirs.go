@@ -12,7 +12,7 @@ import (
 	"golem/scrolls"
 )
 
-// An administrator may move a directory and leave a symbolic link in its place (ADR 0102). golem then rewrites the
+// An administrator may move a directory and leave a symbolic link in its place (docs/design/files.md). golem then rewrites the
 // paths in the records, the ledger and the applied set. Steps are append-only, so theirs are rewritten on each read.
 
 // A MovedDir is a directory that has moved from one real path to another.

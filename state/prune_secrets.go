@@ -14,7 +14,7 @@ import (
 // Otherwise it returns nil, as it must for each glyph that is applied, or that a pending undo needs.
 type SecretFinder func(*scrolls.Glyph) []string
 
-// PruneSecrets is Prune, and also deletes old sensitive values (ADR 0148). Each lineage loses the revisions up to the
+// PruneSecrets is Prune, and also deletes old sensitive values. Each lineage loses the revisions up to the
 // last one that declared or tried such a value, but keeps its newest one. Steps that stay lose the values, too.
 func (j *Journal) PruneSecrets(before time.Time, find SecretFinder) (*Pruned, error) {
 	p, err := j.prune(&pruner{cutoff: before, minRevisions: 1, secrets: &secretPurge{find: find}})

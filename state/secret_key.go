@@ -16,7 +16,7 @@ import (
 )
 
 // The key for generated secrets is stored twice: in the key file, and in SecretKeyRow. The file takes precedence, and
-// other programs may replace it at any time, without the journal's lock (ADR 0127).
+// other programs may replace it at any time, without the journal's lock (docs/design/secrets.md).
 
 // SecretKeySize is the length of a SecretKey in bytes.
 const SecretKeySize = 32

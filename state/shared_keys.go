@@ -7,7 +7,7 @@ import (
 	"golem/scrolls"
 )
 
-// A key that several lineages declare has one row in the applied set (ADR 0134). The row belongs to one of them, and
+// A key that several lineages declare has one row in the applied set (docs/design/shared-keys.md). The row belongs to one of them, and
 // its glyph has the declarations of all. A Snapshot lists the key once for each lineage.
 
 // CrossesLineages reports whether another lineage than the step's declares the key, too.

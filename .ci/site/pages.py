@@ -17,9 +17,10 @@ KINDS = Path("docs/kinds")
 MODULES = Path("docs/modules")
 MODULE_SOURCES = Path("commands/modules")
 EXAMPLES = Path("examples")
+DESIGN = Path("docs/design/README.md")
 
 # The pages that the navigation shows below each of these.
-CHILDREN = {KINDS: "docs/kinds/*.md", EXAMPLES / "README.md": "examples/*/README.md"}
+CHILDREN = {KINDS: "docs/kinds/*.md", EXAMPLES / "README.md": "examples/*/README.md", DESIGN: "docs/design/[a-z]*.md"}
 
 
 def children_of(path):

@@ -1,4 +1,4 @@
-// Package addresses checks that a new URL gives the bytes of its checksum (ADR 0210).
+// Package addresses checks that a new URL gives the bytes of its checksum (docs/design/files.md).
 //
 // The kinds find a download by its checksum alone, in the journal or on the host. So a new version's URL with the old version's
 // checksum would install the old version.

@@ -1,6 +1,6 @@
-// Package kernellog follows the kernel's log during a run, for the processes that the kernel killed for memory and for
-// the denials of AppArmor and SELinux (ADR 0198, 0199). It reads /dev/kmsg itself, because journald may be the slowest process of a host
-// without memory.
+// Package kernellog follows the kernel's log during a run, for the processes that the kernel killed for memory and
+// for the denials of AppArmor and SELinux (docs/design/kernel.md). It reads /dev/kmsg itself, because journald may
+// be the slowest process of a host without memory.
 package kernellog
 
 import (

@@ -1,4 +1,4 @@
-// Package overlap decides which leaves of a run may be open together, and which of them continues next (ADR 0181). A
+// Package overlap decides which leaves of a run may be open together, and which of them continues next (docs/design/services.md). A
 // leaf is open from its first change until its end. The package does no I/O and reads no clock: a time is the duration
 // since the run began.
 //

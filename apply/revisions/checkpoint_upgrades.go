@@ -9,7 +9,7 @@ import (
 	"golem/reconcilers/port"
 )
 
-// The checkpoints of golem upgrade have a history of their own (ADR 0179). This file keeps a scroll's rollback from passing over them in silence.
+// The checkpoints of golem upgrade have a history of their own. This file keeps a scroll's rollback from passing over them in silence.
 
 const upgradeRollback = "golem rollback --upgrade --data"
 

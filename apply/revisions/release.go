@@ -9,7 +9,7 @@ import (
 	"golem/plan"
 )
 
-// A Rollback lists the runs that golem rollback without --to undoes (ADR 0121). Its slices are indexed by host.
+// A Rollback lists the runs that golem rollback without --to undoes (docs/design/rollbacks.md). Its slices are indexed by host.
 type Rollback struct {
 	// Release has each host's last run of the newest release, with Before set to the revision before the whole release.
 	// An element is nil if the host lacks the release. The slice is nil if no host has any release.

@@ -11,7 +11,7 @@ import (
 	"golem/scrolls"
 )
 
-// A Selection narrows down the release that a rollback undoes (ADR 0136). The zero value selects the newest release.
+// A Selection narrows down the release that a rollback undoes (docs/design/rollbacks.md). The zero value selects the newest release.
 type Selection struct {
 	Commit string       `json:"Commit"` // --commit, as a possibly abbreviated id
 	Choice *plan.Choice `json:"Choice"` // with --target, only the releases that changed the chosen glyphs count

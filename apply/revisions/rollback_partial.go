@@ -7,7 +7,7 @@ import (
 	"golem/state"
 )
 
-// This file finds the changes that rollbacks with --target or --exclude have undone (ADR 0025, 0136).
+// This file finds the changes that rollbacks with --target or --exclude have undone (docs/design/rollbacks.md).
 
 // A glyphChange is a change of a glyph's declaration, or of the commit, version or image that the glyph follows.
 type glyphChange struct {

@@ -11,7 +11,7 @@ import (
 	"golem/reconcilers/host"
 )
 
-// This file gives all hosts of a run the same commit of each git branch (ADR 0196).
+// This file gives all hosts of a run the same commit of each git branch (docs/design/rollouts.md).
 
 // commitPins holds the commits that the hosts of a run must use.
 type commitPins struct {

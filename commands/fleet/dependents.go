@@ -13,7 +13,7 @@ import (
 	"golem/scrolls"
 )
 
-// This file checks the hosts that need a changed host, before and after a rollout (ADR 0159).
+// This file checks the hosts that need a changed host, before and after a rollout (docs/design/rollouts.md).
 
 // A HealthRequest asks a host to record which of its checks pass, or to compare them with such a record.
 type HealthRequest struct {

@@ -1,4 +1,4 @@
-// Package fleet implements --on, which runs golem's commands on other hosts (ADR 0051).
+// Package fleet implements --on, which runs golem's commands on other hosts (docs/design/remote.md).
 //
 // Each host has one OpenSSH connection to a remote golem, which runs the ordinary command. The scroll is loaded on the
 // local machine, once per host, with facts, data and files that are queried from that host.

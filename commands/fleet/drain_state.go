@@ -11,7 +11,7 @@ import (
 	"golem/internal/phrases"
 )
 
-// This file asks the hosts whether they are drained and fit, and writes the drain to their journals (ADR 0192).
+// This file asks the hosts whether they are drained and fit, and writes the drain to their journals (docs/design/rollouts.md).
 
 // A DrainAction is a task of the command drain-state.
 type DrainAction int

@@ -15,7 +15,7 @@ import (
 	"golem/internal/phrases"
 )
 
-// ExecOptions describe a command for golem exec (ADR 0232).
+// ExecOptions describe a command for golem exec (docs/design/remote.md).
 type ExecOptions struct {
 	Args    []string      // one line for sh, or several literal words
 	Timeout time.Duration // for each host; 0 means no limit

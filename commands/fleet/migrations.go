@@ -14,7 +14,7 @@ import (
 	"golem/scrolls"
 )
 
-// This file tells package rollout about the hosts' migrations, and explains its decisions on them (ADR 0195).
+// This file tells package rollout about the hosts' migrations, and explains its decisions on them (docs/design/rollouts.md).
 
 // A Migration is a command with `retry = false` and no `undo` that a plan runs.
 type Migration struct {

@@ -96,7 +96,7 @@ func (p *binaryCache) find(arch string) (string, error) {
 // buildID matches the ELF note in which the go command stores a hash of the whole binary.
 var buildID = pattern.Of(`Go\x00\x00[\w/-]{83}`)
 
-// hashProgram identifies a binary by its size and its headers with the build ID (ADR 0126). It reads all of a binary
+// hashProgram identifies a binary by its size and its headers with the build ID. It reads all of a binary
 // that has no build ID.
 func hashProgram(f io.ReadSeeker) (sum []byte, size int64, err error) {
 	head, err := io.ReadAll(io.LimitReader(f, 8<<10))

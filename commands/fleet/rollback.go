@@ -26,7 +26,7 @@ type releaseChooser struct {
 	needsNoHost bool                   // the failed apply changed no host, so an unreachable one is no failure
 }
 
-// prepareRollback sets each host's command so that all hosts roll back the same release, or nothing (ADR 0136).
+// prepareRollback sets each host's command so that all hosts roll back the same release, or nothing.
 func (c *releaseChooser) prepareRollback(ctx context.Context) error {
 	if c.fleet.Command.IsUpgrade {
 		if c.fleet.Command.UndoesNewestRun { // with --data, the one host chooses by its checkpoints

@@ -14,7 +14,7 @@ import (
 	"golem/scrolls"
 )
 
-// A scrollRunner carries out the decisions of a rollout.Sequence, on a host of --on (ADR 0236).
+// A scrollRunner carries out the decisions of a rollout.Sequence, on a host of --on (docs/design/lists.md).
 type scrollRunner struct{ fleet *Fleet }
 
 // State implements rollout.Scrolls.

@@ -14,7 +14,7 @@ import (
 	"golem/scrolls"
 )
 
-// This file finds the scrolls of a host with "scrolls", and applies --name to them (ADR 0236).
+// This file finds the scrolls of a host with "scrolls", and applies --name to them (docs/design/lists.md).
 
 // AssignScrolls sets the Scrolls of each host that has "scrolls", unless the command line names a scroll. If --name selects a
 // scroll on any host, it returns only the hosts that have it. isOnHost means that the hosts' journals know enough for the command,

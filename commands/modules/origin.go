@@ -15,7 +15,7 @@ import (
 	"golem/internal/phrases"
 )
 
-// OriginFile names the file in a module's copy that records the source module and golem's version (ADR 0107).
+// OriginFile names the file in a module's copy that records the source module and golem's version.
 const OriginFile = ".golem-origin"
 
 // firstReleaseZip holds the modules of release 245d7e80, which wrote no OriginFile. The archive never changes.

@@ -28,7 +28,7 @@ import (
 )
 
 // A planCache stores the empty plan of an apply that had nothing to do, and the list of files that the apply read.
-// While those files are unchanged, golem plan and golem apply finish without loading the scroll (ADR 0031).
+// While those files are unchanged, golem plan and golem apply finish without loading the scroll (docs/design/speed.md).
 type planCache struct {
 	env     *command.Env
 	planner *planner
@@ -109,7 +109,7 @@ func (c *planCache) update(ctx context.Context, scroll *scrolls.Scroll, report *
 // MinGlyphsToReplan is the smallest scroll for which planning again after an apply, to fill the cache, pays off. Tests lower it.
 var MinGlyphsToReplan = 100
 
-// replan computes the plan that the next run would make, and caches it if it is empty (ADR 0061). It reopens the host
+// replan computes the plan that the next run would make, and caches it if it is empty. It reopens the host
 // and reloads the scroll, so that the trace covers every input.
 func (c *planCache) replan(ctx context.Context) {
 	env := *c.env

@@ -13,7 +13,7 @@ import (
 	"golem/scrolls"
 )
 
-// This file notes a failed apply, so that "golem apply || golem rollback" does not undo a good release (ADR 0136).
+// This file notes a failed apply, so that "golem apply || golem rollback" does not undo a good release (docs/design/rollbacks.md).
 
 func newCall(env *command.Env) notes.Call {
 	return notes.NewCall(fleet.ScrollDir(env.Args.First())).WithScroll(env.Global.Name)

@@ -17,7 +17,7 @@ import (
 	"golem/state"
 )
 
-// This file handles a key for generated secrets that was lost before a run, or replaced during one (ADR 0127).
+// This file handles a key for generated secrets that was lost before a run, or replaced during one (docs/design/secrets.md).
 
 // warnsOfNewSecret reports whether w is the plan's warning about a data "secret" block on a host that lost its journal.
 func warnsOfNewSecret(w plan.Warning) bool { return w.Leaf == "" && w.Argument == "id" }

@@ -18,7 +18,7 @@ import (
 	"golem/state"
 )
 
-// This file takes a command without --on through this host's several scrolls (ADR 0236). A rollout.Sequence decides, and each
+// This file takes a command without --on through this host's several scrolls (docs/design/lists.md). A rollout.Sequence decides, and each
 // step is the ordinary command for one scroll. several_plan.go has golem plan, and several_run.go the commands that change the host.
 
 // A step is one scroll's part of a severalRun.

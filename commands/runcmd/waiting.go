@@ -12,7 +12,7 @@ import (
 	"golem/scrolls"
 )
 
-// This file lets a scroll wait that cannot be planned before an earlier scroll of its host has run (ADR 0236).
+// This file lets a scroll wait that cannot be planned before an earlier scroll of its host has run (docs/design/lists.md).
 
 // mayWait reports whether another scroll of this run is about to change the host first.
 func (pl *planner) mayWait() bool {

@@ -14,7 +14,7 @@ import (
 	"golem/state"
 )
 
-// This file handles a build that generates secrets, which all copies of its image then share (ADR 0189).
+// This file handles a build that generates secrets, which all copies of its image then share (docs/design/images.md).
 
 // initPrograms are the names of process 1 on a host that has booted without systemd.
 var initPrograms = []string{"init", "openrc-init", "runit", "runit-init"}

@@ -8,7 +8,7 @@ import (
 	"golem/state"
 )
 
-// A Match identifies the git commit whose version of a scroll is fully applied on a host (ADR 0121).
+// A Match identifies the git commit whose version of a scroll is fully applied on a host (docs/design/rollbacks.md).
 type Match struct {
 	Commit   string `json:"commit"`   // ends in "-dirty" if there were uncommitted changes; empty if no commit matches
 	Revision int    `json:"revision"` // the scroll's newest revision when the match was recorded

@@ -1,10 +1,10 @@
 // Package status defines and prints the result of golem status, and manages the status files beside the journal. The
 // status command itself inspects the host.
 //
-// status.go defines the document, and problems.go derives its problems. text.go prints one host, fleet.go several
-// hosts, and metrics.go Prometheus metrics. stamp.go stores each scroll's last run and the number of available
-// upgrades, and pause.go stores the pause (ADR 0105). drain.go has the journal's record of a drained host. match.go finds the commit that a host matches, and compare.go
-// compares it with other hosts or with --expect. rollback.go finds the hosts that made or missed a rollback.
+// status.go defines the document, and problems.go derives its problems. text.go prints one host, fleet.go several hosts, and
+// metrics.go Prometheus metrics. stamp.go stores each scroll's last run and the number of available upgrades, and pause.go stores
+// the pause (docs/design/journal.md). drain.go has the journal's record of a drained host. match.go finds the commit that a host
+// matches, and compare.go compares it with other hosts or with --expect. rollback.go finds the hosts that made or missed a rollback.
 package status
 
 import (

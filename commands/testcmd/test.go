@@ -1,4 +1,4 @@
-// Package testcmd implements golem test, which tries a scroll in a container of package sandbox (ADR 0137).
+// Package testcmd implements golem test, which tries a scroll in a container of package sandbox (docs/design/command-line.md).
 //
 //   - test.go defines the command, and selects the hosts.
 //   - steps.go orders the steps of one test, runs.go has those that run golem, and report.go prints them.

@@ -13,7 +13,7 @@ import (
 	"golem/scrolls/vartext"
 )
 
-// A merging is one run of golem vars merge (ADR 0250).
+// A merging is one run of golem vars merge (docs/design/secrets.md).
 type merging struct {
 	keys               *keyring
 	target             *varFile // the file in git's work tree that is being merged; only its name and path are set

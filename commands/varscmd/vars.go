@@ -1,4 +1,4 @@
-// Package varscmd implements golem vars, which edits encrypted files of variables (ADR 0233).
+// Package varscmd implements golem vars, which edits encrypted files of variables (docs/design/secrets.md).
 //
 // edit.go, show.go, set.go, merge.go and rekey.go each have one command, and check.go has rekey --check. file.go reads and
 // replaces a file, keys.go finds its recipients, and editor.go runs the user's editor on a copy in memory.

@@ -38,7 +38,7 @@ var notOurs = regexp.MustCompile(`writable layer|\(last wave\)|reverse prox|[Rr]
 var code = regexp.MustCompile("(?ms)^```.*?^```$|`[^`]*`|\\]\\([^)]*\\)")
 
 // forDevelopers are the pages that explain golem's own words.
-var forDevelopers = regexp.MustCompile(`CONTRIBUTING|new-kind|testing|architecture|file-and-service|glossary|/adr/`)
+var forDevelopers = regexp.MustCompile(`CONTRIBUTING|new-kind|testing|architecture|file-and-service|glossary|/docs/design/`)
 
 // TestGolemSaysNoInternalWord looks through every text that golem could print, the help of each command, and every page for
 // its users, of which golem explain prints some.

@@ -1,4 +1,4 @@
-// Package firstboot decides which glyphs, triggers and checks of a scroll wait for the boot of its host (ADR 0185).
+// Package firstboot decides which glyphs, triggers and checks of a scroll wait for the boot of its host (docs/design/images.md).
 //
 // The decision depends only on the scroll and on the host's state, and not on the changes of one run. So a second run before the
 // boot holds back the same work, also with --exclude.

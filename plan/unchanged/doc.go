@@ -1,6 +1,6 @@
 // Package unchanged caches the result of an apply that found nothing to do, so that a later run can skip planning. Like
 // git's index, it detects changes by file timestamps. If a plan is needed after all, the cache still saves rereading
-// the files whose timestamps are unchanged (known.go). See ADR 0031 and ADR 0061.
+// the files whose timestamps are unchanged (known.go). docs/design/speed.md has the reasons.
 //
 // A Memory lists all inputs of the plan: the files that the scroll was loaded from, and a host.Trace of the reads from
 // the host. Save writes it to a file beside the journal, and Recall checks each input again.

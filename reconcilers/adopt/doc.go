@@ -19,7 +19,7 @@
 //
 // # The draft
 //
-// Compose runs these steps in order (ADR 0095). A difference that cannot be declared becomes a remark, which is a
+// Compose runs these steps in order (docs/design/adopt.md). A difference that cannot be declared becomes a remark, which is a
 // comment at the end of the scroll (Draft.Notes).
 //
 //   - draft_files.go reads each file, and compares it with the package's version (scan_shipped.go, package edits).

@@ -12,7 +12,7 @@ import (
 )
 
 // This file separates hand-written files from program data in the directory of a site or an application. An apply would
-// revert a program's changes to a declared file, so files of unknown purpose are left out (ADR 0112).
+// revert a program's changes to a declared file, so files of unknown purpose are left out (docs/design/adopt.md).
 
 var (
 	// treeRoot matches the top directory of an application or site.

@@ -21,5 +21,5 @@
 // The decisions are pure functions in package series. README.md has the steps of a backup, and the tables of locks and files.
 //
 // The state directory, the snapshots' tags and their manifests (manifest.go) are stored formats. The shell program of
-// golem 1.2's module reads them after a rollback, so they only gain files (ADR 0131).
+// golem 1.2's module reads them after a rollback, so they only gain files (docs/design/backup.md).
 package backup

@@ -14,8 +14,8 @@ import (
 	"golem/reconcilers/backup/sqlitecopy"
 )
 
-// twoPasses saves a draft that has items with stop, or with a live server (ADR 0145). The first pass uploads while the services run. The second
-// stops them, and uploads only the files that have changed since.
+// twoPasses saves a draft that has items with stop, or with a live server (docs/design/backup.md). The first pass
+// uploads while the services run. The second stops them, and uploads only the files that have changed since.
 type twoPasses struct {
 	out      *output
 	lock     *interlock.Lock

@@ -19,7 +19,7 @@ import (
 	"golem/reconcilers/system/room"
 )
 
-// A verifier loads each dump of a snapshot into a temporary server (ADR 0143). It does not take the backup's lock, so that no
+// A verifier loads each dump of a snapshot into a temporary server (docs/design/backup.md). It does not take the backup's lock, so that no
 // restore or apply waits for it.
 type verifier struct {
 	host       *host.Host

@@ -2,7 +2,7 @@ package host
 
 import "os"
 
-// This file tells whether a host is a file tree, a system that is not booted, or a booted one (ADR 0184).
+// This file tells whether a host is a file tree, a system that is not booted, or a booted one (docs/design/images.md).
 
 // A BootState says how much of a host is there to be changed.
 type BootState int

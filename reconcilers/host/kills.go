@@ -9,7 +9,7 @@ import (
 	"syscall"
 )
 
-// This file recognises a program that was killed, and tells whether the kernel killed it for memory (ADR 0198).
+// This file recognises a program that was killed, and tells whether the kernel killed it for memory (docs/design/kernel.md).
 
 // OOMKills returns the number of processes that this machine's kernel has killed for memory since its boot.
 // It returns 0 if the kernel does not tell.

@@ -9,7 +9,7 @@ import (
 	"golem/scrolls"
 )
 
-// This file lets a run on several hosts give all of them the same commit of a git branch (ADR 0196).
+// This file lets a run on several hosts give all of them the same commit of a git branch (docs/design/rollouts.md).
 
 // A PinRef identifies a branch or tag of a repository. It is a hash, because the repository's URL may be secret.
 type PinRef string

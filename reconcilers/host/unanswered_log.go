@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// This file collects the questions that golem could not get answered, so that no report says "done" without
-// naming them (ADR 0197). The Host records every program that ran out of time or was killed, whatever its caller does with the error.
+// This file collects the questions that golem could not get answered, so that no report says "done" without naming them
+// (docs/design/checks.md). The Host records every program that ran out of time or was killed, whatever its caller does with the error.
 
 // A TimeoutError reports that golem ended a program at its time limit.
 type TimeoutError struct{ Limit time.Duration }

@@ -8,7 +8,7 @@ import (
 	"golem/state"
 )
 
-// Claims states whose bytes a kind's files hold (ADR 0174). It sets at least one of its fields.
+// Claims states whose bytes a kind's files hold (docs/design/files.md). It sets at least one of its fields.
 // reconcilers/port/claims collects the claims on a host.
 type Claims struct {
 	// Resource returns a glyph's claim on its resource, which is a path.

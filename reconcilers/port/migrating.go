@@ -5,8 +5,8 @@ import (
 	"golem/scrolls"
 )
 
-// This file has the contracts between the commands, the engine and the kinds that migrate data: packages (ADR 0178)
-// and commands (ADR 0195).
+// This file has the contracts between the commands, the engine and the kinds that migrate data: packages (docs/design/checkpoints.md)
+// and commands (docs/design/rollouts.md).
 
 // An UpgradeWork is the Turn.Work of golem upgrade, which takes the checkpoints of glyphs that other scrolls declare.
 type UpgradeWork interface {

@@ -28,7 +28,7 @@ const (
 	ChangesOtherwise
 )
 
-// A PathTraits relates a kind's glyphs to the paths in triggers (ADR 0168).
+// A PathTraits relates a kind's glyphs to the paths in triggers (docs/design/triggers.md).
 type PathTraits struct {
 	Change PathChange
 	// File, if set, is the path that every glyph changes, whatever its key says.

@@ -53,7 +53,7 @@ type ResourceType struct {
 
 	// The run calls these functions.
 
-	// Verify observes the result of Enact, and returns a MismatchError with the index of the first wrong change (ADR 0058).
+	// Verify observes the result of Enact, and returns a MismatchError with the index of the first wrong change.
 	Verify func(ctx context.Context, w *World, turns []*Turn) (failed int, err error)
 	// Flush is called after a leaf's changes and before its triggers, for work like `systemctl daemon-reload`.
 	Flush func(ctx context.Context, w *World) error
@@ -139,7 +139,7 @@ type Undoing struct {
 	AfterReboot func(ctx context.Context, w *World, store Store, s *state.Step) error
 }
 
-// An UndoGuard keeps an undo from leaving an old version on migrated data (ADR 0151, 0178). Only Finish is required.
+// An UndoGuard keeps an undo from leaving an old version on migrated data (docs/design/checkpoints.md). Only Finish is required.
 type UndoGuard struct {
 	// Staying has the steps that must not be undone.
 	Staying map[*state.Step]error

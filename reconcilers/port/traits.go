@@ -31,7 +31,7 @@ type Traits struct {
 	// WatchesStarts is set for a kind that watches each of its starts for the time in stays_up. A check after a change of any
 	// other kind waits by itself.
 	WatchesStarts bool
-	// Migration is set for a kind that may migrate data (ADR 0195). It returns the arguments that identify a glyph's
+	// Migration is set for a kind that may migrate data. It returns the arguments that identify a glyph's
 	// migration across hosts, or nil if the glyph is no migration.
 	Migration func(g *scrolls.Glyph) []any
 }

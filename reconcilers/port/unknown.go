@@ -9,7 +9,7 @@ import (
 )
 
 // An Unknown is a value that depends on an earlier change of the same run: a commit that requires a deploy key,
-// or a version that depends on an apt pin. A kind passes it to World.Defer in Prepare (ADR 0057).
+// or a version that depends on an apt pin. A kind passes it to World.Defer in Prepare (docs/design/plans.md).
 type Unknown struct {
 	// Subject names the value in the plan, like "commit".
 	Subject string

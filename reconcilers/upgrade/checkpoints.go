@@ -18,7 +18,7 @@ import (
 )
 
 // An upgrade takes the checkpoints that the scrolls declare for its packages, and those of the data that golem finds. They belong
-// to the history of upgrades, and each names the version that can read its data (ADR 0179).
+// to the history of upgrades, and each names the version that can read its data (docs/design/checkpoints.md).
 
 const noCheckpointHint = "mend that, or upgrade it without a way back: apply " + checkpoint.OptOut +
 	" in its apt block, or run golem upgrade --no-checkpoint"

@@ -1,4 +1,4 @@
-// Package upgrade upgrades the host's packages, and rolls upgrades back (ADR 0093).
+// Package upgrade upgrades the host's packages, and rolls upgrades back (docs/design/upgrades.md).
 //
 // An upgrade or rollback is one step of a synthetic scroll named port.UpgradeLineage. Its only glyph carries the Wish, and
 // is never stored as managed. So the engine provides crash recovery and history, and other scrolls are unaffected.

@@ -16,7 +16,7 @@ import (
 )
 
 // This file implements --autoremove-kernels. Unused kernels are purged before the upgrade to free space. The purge is
-// not logged, because a rollback that restored them could fill /boot (ADR 0104).
+// not logged, because a rollback that restored them could fill /boot (docs/design/rollbacks.md).
 
 // kernelVersion returns a kernel's release without its flavour: 6.1.0-18 of 6.1.0-18-cloud-amd64.
 func kernelVersion(release string) string {

@@ -21,7 +21,7 @@ import (
 )
 
 // A service may migrate its data when it starts. If it ran in its new version, and does not run after the undo of an upgrade,
-// golem restores the new files of its package, and runs no script. The other packages stay rolled back (ADR 0178).
+// golem restores the new files of its package, and runs no script. The other packages stay rolled back (docs/design/checkpoints.md).
 
 // A redo can bring packages back to their new versions after an undo.
 type redo struct {

@@ -9,7 +9,7 @@ import (
 )
 
 // listType is the type of the stanza that lists the fingerprints of a file's recipients, since the stanza of an age key
-// does not name that key. age ignores stanzas that it does not know (ADR 0250).
+// does not name that key. age ignores stanzas that it does not know.
 const listType = "golem-recipients"
 
 // A Header tells which keys can read an age file.

@@ -11,7 +11,7 @@ import (
 // would match by chance.
 const minEncodedLen = 4
 
-// A Finder tells which secrets a text contains, also where the text has escaped or encoded them (ADR 0146). It finds a
+// A Finder tells which secrets a text contains, also where the text has escaped or encoded them (docs/design/secrets.md). It finds a
 // secret only by decoding the text, so whoever has the text learns nothing from the result. Its zero value is empty.
 type Finder struct {
 	plain Index

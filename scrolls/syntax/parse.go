@@ -5,7 +5,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 )
 
-// longTemplate is the number of tokens from which a template is shortened before it is parsed (ADR 0139).
+// longTemplate is the number of tokens from which a template is shortened before it is parsed.
 const longTemplate = 500
 
 // A grammar is one of hclsyntax's two kinds of source.

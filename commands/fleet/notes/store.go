@@ -1,5 +1,5 @@
 // Package notes remembers two events that no journal records, so that a rollback does not undo the wrong release: an
-// apply that failed without a revision, and a rollback that missed a host (ADR 0136). Each note is a small JSON file.
+// apply that failed without a revision, and a rollback that missed a host (docs/design/rollbacks.md). Each note is a small JSON file.
 package notes
 
 import (

@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// This file decides when a host leaves its load balancer, and when it returns (ADR 0192).
+// This file decides when a host leaves its load balancer, and when it returns (docs/design/rollouts.md).
 
 // A Fitness says whether a host could serve: no undo is pending there, and its checks pass.
 type Fitness int

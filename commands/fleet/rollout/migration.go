@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// This file lets a migration run on one host first (ADR 0195).
+// This file lets a migration run on one host first (docs/design/rollouts.md).
 
 // A MigrationResult says how far a migration got on a host.
 type MigrationResult int

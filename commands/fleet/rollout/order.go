@@ -1,5 +1,5 @@
 // Package rollout makes the decisions of a run on many hosts: which host is next, which is skipped, which is checked,
-// and which is rolled back (ADR 0159). It does no I/O. Package fleet does the work on the hosts, and prints the results.
+// and which is rolled back (docs/design/rollouts.md). It does no I/O. Package fleet does the work on the hosts, and prints the results.
 //
 // order.go sorts the hosts into stages and batches. rollout.go has the steps of a rollout, and pass.go the loop that both
 // the changes and their undo go through. drain.go orders the hooks around a host's run, and serving.go keeps a fit host of

@@ -7,7 +7,7 @@ import (
 	"golem/apply/revisions"
 )
 
-// This file lets a rollback undo one run in all scrolls of a host (ADR 0236).
+// This file lets a rollback undo one run in all scrolls of a host (docs/design/lists.md).
 
 // A History has the past runs of one scroll on one host, or those of all its scrolls if the inventory lists none.
 type History struct {

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// This file decides whether a new commit may repeat changes that --rollback-all has undone (ADR 0166).
+// This file decides whether a new commit may repeat changes that --rollback-all has undone (docs/design/rollouts.md).
 
 // An Attempt describes a host's plan under --no-repeat.
 type Attempt[H comparable] struct {

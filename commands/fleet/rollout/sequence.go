@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// This file decides how one host goes through its scrolls (ADR 0236).
+// This file decides how one host goes through its scrolls (docs/design/lists.md).
 
 // A ScrollState says how one of a host's scrolls stands, as far as that matters to the host's other scrolls.
 type ScrollState int

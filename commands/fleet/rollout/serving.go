@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// This file keeps one fit host of each group in service (ADR 0192).
+// This file keeps one fit host of each group in service (docs/design/rollouts.md).
 
 // A Group is a group of the inventory that has a "before" hook.
 type Group[H comparable] struct {

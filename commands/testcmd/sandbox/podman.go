@@ -1,4 +1,4 @@
-// Package sandbox runs a throw-away Debian with systemd in podman, for golem test (ADR 0137).
+// Package sandbox runs a throw-away Debian with systemd in podman, for golem test (docs/design/command-line.md).
 //
 //   - podman.go checks podman, and runs it.
 //   - image.go builds golem's image once from a Debian image, with image.sh.

@@ -1,4 +1,4 @@
-// Package interlock makes backups and runs take turns (ADR 0144).
+// Package interlock makes backups and runs take turns (docs/design/backup.md).
 //
 // A run is a golem command that may change the host. A backup excludes runs only in its phases: while it dumps, and while it has
 // units stopped. A restore by hand excludes them from start to end.

@@ -1,4 +1,4 @@
-// Package checkpoint copies an application's data before an update, and restores it for `golem rollback --data` (ADR 0153).
+// Package checkpoint copies an application's data before an update, and restores it for `golem rollback --data` (docs/design/checkpoints.md).
 //
 // A kind only names the data, as a port.DataSet. Package apply takes and restores checkpoints, and package datahistory
 // decides which of them stay.
@@ -18,7 +18,7 @@
 // # Invariants
 //
 //   - A restore deletes no data: the present data becomes a checkpoint that never expires, and the restored one stays.
-//   - From the first moved file to the last, no service of the data can start, not even after a reboot (ADR 0154).
+//   - From the first moved file to the last, no service of the data can start, not even after a reboot.
 //   - Each step can be repeated after a crash.
 //   - A copy lies in a directory that only root can enter. No link inside the data is followed.
 //

@@ -22,7 +22,7 @@ import (
 )
 
 // golem stops only the services of a checkpoint. Any other writer would tear a copy, or go on writing to files that a
-// rollback has moved away. This file detects such writers (ADR 0163).
+// rollback has moved away. This file detects such writers (docs/design/checkpoints.md).
 
 // An openFile is a file that a process has open for writing.
 type openFile struct {

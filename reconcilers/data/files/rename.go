@@ -15,7 +15,7 @@ import (
 	"golem/reconcilers/host/linux"
 )
 
-// A rename can answer EXDEV even within one mount, as between two projects of XFS's quotas. golem then copies (ADR 0175).
+// A rename can answer EXDEV even within one mount, as between two projects of XFS's quotas. golem then copies (docs/design/checkpoints.md).
 
 // The copy waits in a private directory beside its destination, until it is whole and on the disk. No other place is sure to
 // allow the rename. That directory has a random name, so that it is none of the application's, and a link in

@@ -1,5 +1,5 @@
-// Package history reads the checkpoints together with the journal, and has the one rule for which of them matter (ADR 0176).
-// Retention, the printed commands and `golem rollback --data` all ask here.
+// Package history reads the checkpoints together with the journal, and has the one rule for which of them matter
+// (docs/design/checkpoints.md). Retention, the printed commands and `golem rollback --data` all ask here.
 //
 //   - checkpoint.go has the stored description of a checkpoint, and the Store.
 //   - history.go matches the checkpoints with the revisions.

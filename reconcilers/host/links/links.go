@@ -1,4 +1,4 @@
-// Package links has the one rule for the symbolic links that golem follows in a path (ADR 0217). Files, archives, checkouts,
+// Package links has the one rule for the symbolic links that golem follows in a path (docs/design/files.md). Files, archives, checkouts,
 // backups, restores and checkpoints resolve their paths here.
 //
 //   - golem follows no link that another user can have made.

@@ -1,4 +1,4 @@
-// Package selinux gives paths the labels that the host's policy has for them (ADR 0241). On a host without SELinux, no function
+// Package selinux gives paths the labels that the host's policy has for them (docs/design/files.md). On a host without SELinux, no function
 // changes or runs anything.
 //
 // policy.go asks the policy, and label.go sets labels and reads them back. tree.go and command.go are for paths that

@@ -1,4 +1,4 @@
-// Package shell turns a shell line, the string form of a command, into the words that golem runs (ADR 0224).
+// Package shell turns a shell line, the string form of a command, into the words that golem runs (docs/design/language.md).
 package shell
 
 import (

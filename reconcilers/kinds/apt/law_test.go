@@ -132,7 +132,7 @@ func TestLawPackagesDependOnlyOnTheLastScroll(t *testing.T) {
 }
 
 // withLastConfiguration returns what the long way is to leave. A package that was found, and is declared absent, leaves the
-// unedited configuration of the version that it had last (ADR 0069).
+// unedited configuration of the version that it had last.
 func withLastConfiguration(want, found map[string]string, short, long *fake.Machine) map[string]string {
 	for id, last := range long.Packages {
 		first := short.Packages[id]
@@ -149,7 +149,7 @@ func withLastConfiguration(want, found map[string]string, short, long *fake.Mach
 }
 
 // withRestoredConfiguration lets a package that was found removed keep the configuration that it was found with. Once golem has
-// restored that, dpkg takes it for edited at the next installation (ADR 0022).
+// restored that, dpkg takes it for edited at the next installation.
 func withRestoredConfiguration(want, found, has map[string]string, long *fake.Machine) map[string]string {
 	for id, p := range long.Packages {
 		for path := range p.Shipped {

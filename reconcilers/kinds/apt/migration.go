@@ -15,7 +15,7 @@ import (
 	"golem/scrolls"
 )
 
-// This file plans and applies the changes of version that may migrate data. migration_undo.go undoes them (ADR 0178).
+// This file plans and applies the changes of version that may migrate data. migration_undo.go undoes them (docs/design/checkpoints.md).
 
 // DataOf is a part of the port.ResourceType. The first installation of a package has no data yet, and may create its database.
 func (Reconciler) DataOf(_ context.Context, w *port.World, out *port.Turn) (port.DataSet, bool, error) {

@@ -16,7 +16,7 @@ import (
 	"golem/scrolls"
 )
 
-// A name with "*" expands to one absent glyph for each matching package (ADR 0064).
+// A name with "*" expands to one absent glyph for each matching package (docs/design/packages.md).
 
 func isPattern(a scrolls.Attrs) bool { return strings.Contains(argumentsOf(a).name, "*") }
 

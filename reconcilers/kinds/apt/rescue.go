@@ -18,7 +18,7 @@ import (
 )
 
 // A failing script leaves its package half installed, and apt then refuses all work until the package is reinstalled.
-// This file has the last resorts for when an ordinary installation fails too (ADR 0090).
+// This file has the last resorts for when an ordinary installation fails too (docs/design/packages.md).
 
 // copyOf returns the path for a .deb file rebuilt from an installed package. The file is deleted with the logs of s.
 func copyOf(logs state.Logs, s *state.Step, resource string) string {

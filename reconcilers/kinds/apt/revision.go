@@ -10,7 +10,7 @@ import (
 	"golem/state"
 )
 
-// revisionVersion returns the version that a rollback restores (ADR 0059), or "" if the normal rules apply. A rollback
+// revisionVersion returns the version that a rollback restores, or "" if the normal rules apply. A rollback
 // reverts only the version changes that golem made.
 func (t *turn) revisionVersion(wish string) (string, error) {
 	if !t.w.RollsBack {

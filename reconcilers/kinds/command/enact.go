@@ -315,7 +315,7 @@ func (commands) undo(ctx context.Context, w *port.World, store port.Store, m cha
 }
 
 // giveUp returns err, except on the last attempt at an undo. Then it records the failure in s for the report and returns
-// nil, so that a broken script cannot block the rollback forever (ADR 0122).
+// nil, so that a broken script cannot block the rollback forever.
 func giveUp(ctx context.Context, s *state.Step, err error, script string) error {
 	if err == nil || !s.IsLastAttempt || ctx.Err() != nil {
 		return err

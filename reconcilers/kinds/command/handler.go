@@ -22,7 +22,7 @@ var settingsKey = pattern.Of(`^fstab:|^/etc$|^/var/spool/cron$|^((file|directory
 	`(/run|/lib|/usr(/local)?/lib)/(netplan|sysctl\.d|tmpfiles\.d|systemd/network|systemd/\w+\.conf\.d)(/|$))`)
 
 // IsHandler reports whether g is a command that only loads settings, like `netplan apply`. A rollback that removes such
-// a command runs it once more, on the restored files (ADR 0135).
+// a command runs it once more, on the restored files.
 func IsHandler(g *scrolls.Glyph) bool {
 	if g.Kind != Sort {
 		return false

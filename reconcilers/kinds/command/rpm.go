@@ -14,7 +14,7 @@ import (
 )
 
 // This file handles captured commands that change rpm's database. Their changes can only be undone until the next
-// transaction. After that, golem gives them up: it neither undoes nor repairs them (ADR 0239).
+// transaction. After that, golem gives them up: it neither undoes nor repairs them (docs/design/dnf.md).
 
 const staysWithRPM = "what it changed stays, because " + changeset.RPMReason
 

@@ -26,7 +26,7 @@ const (
 	refusalTime = 10 * time.Second
 )
 
-// A waiter watches a project's containers until some services have met their conditions, or one has failed (ADR 0152).
+// A waiter watches a project's containers until some services have met their conditions, or one has failed (docs/design/containers.md).
 type waiter struct {
 	client
 	defined    map[string]service

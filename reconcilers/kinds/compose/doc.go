@@ -1,7 +1,7 @@
 // Package compose implements the kind "compose": a docker compose project, with its files, containers and images.
 //
 // golem asks the host's compose for the meaning of the files, and decides by itself which services change. It then names
-// exactly those services to compose, so the plan is true with every version of compose (ADR 0130).
+// exactly those services to compose, so the plan is true with every version of compose (docs/design/containers.md).
 //
 // # Planning
 //

@@ -14,7 +14,7 @@ import (
 )
 
 // A new image may migrate the data so that the earlier image refuses it. If that image does not come up in an undo, golem
-// applies the step again (ADR 0151). The step was never journaled as undone, so a recovery after a crash starts over.
+// applies the step again (docs/design/containers.md). The step was never journaled as undone, so a recovery after a crash starts over.
 
 // A Redo can apply a project's step again after its undo.
 type Redo struct {

@@ -17,7 +17,7 @@ import (
 //
 // Compose runs as root, so whoever can write a file that it loads can mount any file of the host. A person must
 // therefore review each new version of such a file, unless the scroll declares it or its writers may use docker anyway
-// (ADR 0147).
+// (docs/design/containers.md).
 
 // hashUndeclared returns a hash of each loaded file that exists, and that neither the project nor another glyph declares.
 func (in *inputs) hashUndeclared(files loadedFiles, isProjects func(string) bool) (map[string]string, error) {

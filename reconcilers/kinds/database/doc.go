@@ -14,9 +14,9 @@
 //   - postgresql*.go and mariadb*.go implement that interface with the server's own client program. mariadb_scan.go
 //     tells the names in a dump from its statements.
 //
-// golem drops a database only if it created it, and only if the database is empty or has a verified dump in the backups
-// (ADR 0085). A password never leaves golem; the server gets its hash, on standard input. golem revokes only its own
-// grants. ADR 0053 has the reasons.
+// golem drops a database only if it created it, and only if the database is empty or has a verified dump in the backups.
+// A password never leaves golem; the server gets its hash, on standard input. golem revokes only its own
+// grants. docs/design/databases.md has the reasons.
 //
 // conformance_test.go tests the decisions against an in-memory server. The tests in e2e/databases run the SQL on real
 // servers.

@@ -19,8 +19,8 @@ import (
 	"golem/reconcilers/system/room"
 )
 
-// Both servers dump the rows of one snapshot, but that snapshot does not cover a table that is truncated, rewritten or
-// renamed before the dump has locked it. Such a table looks empty. So golem detects these changes, and dumps again (ADR 0142).
+// Both servers dump the rows of one snapshot, but that snapshot does not cover a table that is truncated, rewritten or renamed before
+// the dump has locked it. Such a table looks empty. So golem detects these changes, and dumps again (docs/design/databases.md).
 
 // A Dump is a request to dump one database.
 type Dump struct {

@@ -27,7 +27,7 @@ var (
 )
 
 // A tolerantLoad loads a dump that a plain pg_restore refuses. It brings all rows back, or fails. Only pg_cron and
-// the objects of tocFailure.isDispensable may be missing afterwards (ADR 0142).
+// the objects of tocFailure.isDispensable may be missing afterwards (docs/design/databases.md).
 type tolerantLoad struct {
 	client   *postgresClient
 	dump     string // the file

@@ -22,7 +22,7 @@ import (
 	"golem/state"
 )
 
-// purge drops a database with data. It first loads the dump into a temporary server, and compares the checksums (ADR 0085).
+// purge drops a database with data. It first loads the dump into a temporary server, and compares the checksums.
 // Clients can connect until then: the comparison detects their writes.
 func purge(ctx context.Context, w *port.World, store port.Store, s *server, c single.Change[Database]) error {
 	name := c.To.At.Name

@@ -38,7 +38,7 @@ func temporaryMemory(engine string) int64 {
 var failedAllocation = pattern.Of(`(?i)out of memory|cannot allocate memory`)
 
 // Verify loads a dump into a temporary server, as Load would into this one, and compares the rows of each table. The
-// temporary server has no network, and runs under an account that owns nothing (ADR 0143). Its files go to dir, which the
+// temporary server has no network, and runs under an account that owns nothing. Its files go to dir, which the
 // caller deletes. Verify also works if this server is down. If room or memory runs out, the error is a *room.Error.
 func (s Server) Verify(ctx context.Context, request Load, dir string) (verified Verified, err error) {
 	isTried := false

@@ -1,4 +1,4 @@
-// Package dnf implements the kind dnf, which manages RPMs with dnf 4 (ADR 0237, 0238).
+// Package dnf implements the kind dnf, which manages RPMs with dnf 4 (docs/design/dnf.md).
 //
 // A resource is a glyph's name. The originals belong to the real packages, and are in the journal's ledger (originals.go).
 //

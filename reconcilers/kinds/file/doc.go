@@ -36,8 +36,8 @@
 //     edited a file, and preserves later changes by others.
 //   - sweep.go removes the parent directories that golem created, once they are no longer needed.
 //
-// ACL entries from "access" glyphs are hidden from a surface, and added back to its result (ADR 0018).
-// Records hold real paths, and follow a directory that root has moved and replaced by a link (ADR 0102).
+// ACL entries from "access" glyphs are hidden from a surface, and added back to its result (docs/design/files.md).
+// Records hold real paths, and follow a directory that root has moved and replaced by a link.
 //
 // # Invariants
 //

@@ -8,7 +8,7 @@ import (
 	"golem/state"
 )
 
-// A peeler undoes a file's recorded edits in memory, so that a change by hand never becomes the original (ADR 0170).
+// A peeler undoes a file's recorded edits in memory, so that a change by hand never becomes the original (docs/design/files.md).
 type peeler struct {
 	request
 	recorded *surface

@@ -14,7 +14,7 @@ import (
 )
 
 // A path's "original" is the state that an undo restores. Upgrading or removing the path's package outdates the copy in
-// the journal (ADR 0077), so golem asks original.Today for the current version before it changes the path.
+// the journal (docs/design/packages.md), so golem asks original.Today for the current version before it changes the path.
 
 // followPackage updates the state that an undo restores, if the path's package has been upgraded or removed since.
 func (o *observer) followPackage() (err error) {
@@ -72,7 +72,7 @@ func (o *observer) takesUpdate() bool {
 		return false // the newer file remains beside the path until the undo
 	}
 	if o.original.Type == host.Absent && place.Provenances(o.w)[o.Resource] != nil {
-		return false // golem created the file before it installed the package; undoing the package keeps the file (ADR 0011)
+		return false // golem created the file before it installed the package; undoing the package keeps the file
 	}
 	if o.Planned == nil || o.Planned.Deferred != nil {
 		return true

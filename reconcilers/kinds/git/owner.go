@@ -20,7 +20,7 @@ import (
 	"golem/reconcilers/system/passwd"
 )
 
-// Whoever can write a repository's settings or hooks can make git run any program. So git runs as that user (ADR 0225).
+// Whoever can write a repository's settings or hooks can make git run any program. So git runs as that user (docs/design/git.md).
 
 // nogroup is the group of a user who has no account.
 const nogroup = 65534

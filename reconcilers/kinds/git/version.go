@@ -53,7 +53,7 @@ func mayOpenSource(w *port.World, leaf, source string, earlier *port.Turn) bool 
 	return accessPath().MatchString(earlier.Resource) || touchesLocalSource
 }
 
-// revisionCommit returns the commit that a checkout had in a rollback's target revision (ADR 0059). It returns "" in
+// revisionCommit returns the commit that a checkout had in a rollback's target revision. It returns "" in
 // other runs.
 func revisionCommit(w *port.World, v view) (string, error) {
 	if !w.RollsBack {

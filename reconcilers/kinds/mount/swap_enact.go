@@ -18,7 +18,7 @@ import (
 )
 
 // A swapChange applies one change of swap space. The kernel neither resizes nor renames a swap file that is in use, so a
-// spare file beside it takes the swapped pages while golem replaces the file (ADR 0198).
+// spare file beside it takes the swapped pages while golem replaces the file (docs/design/kernel.md).
 type swapChange struct {
 	single.Change[Swap]
 	w     *port.World

@@ -16,7 +16,7 @@
 //   - undo.go undoes a step. rollback.go starts the units that golem had stopped.
 //   - sweep.go stops the dependencies that are no longer needed.
 //
-// A service with a user has its own reconciler, built on reconcilers/kit/single (ADR 0068). user_want.go and user_others.go
+// A service with a user has its own reconciler, built on reconcilers/kit/single (docs/design/services.md). user_want.go and user_others.go
 // plan, and the other files user_*.go change units through that user's systemd.Manager. related.go has the dependency
 // rules that both reconcilers share.
 //

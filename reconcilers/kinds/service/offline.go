@@ -10,7 +10,7 @@ import (
 )
 
 // On a host that is not booted, a service changes only links. This file makes the journal describe the units as the boot
-// will leave them, so that a later undo is the same as on a booted host (ADR 0187).
+// will leave them, so that a later undo is the same as on a booted host (docs/design/images.md).
 
 // isOffline reports whether the host is a file tree or is not booted.
 func (t *turn) isOffline() bool { return !t.w.Host.IsUp() }

@@ -17,7 +17,7 @@ import (
 )
 
 // A leaver is a user whose glyph has an expiry date in the past. The account is closed, but the person still has the
-// private keys. So golem remembers the public ones, and looks for other accounts that accept them (ADR 0149).
+// private keys. So golem remembers the public ones, and looks for other accounts that accept them (docs/design/users.md).
 
 // leaverKeys are the SSH keys of a leaver. Journals store them.
 type leaverKeys struct {

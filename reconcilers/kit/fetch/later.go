@@ -9,7 +9,7 @@ import (
 )
 
 // An earlier step may make a server reachable, by adding a certificate, a host name or a service. If a download fails
-// during the plan, the kind can therefore defer the glyph to the apply (ADR 0057).
+// during the plan, the kind can therefore defer the glyph to the apply (docs/design/plans.md).
 
 // Failure returns the error of this plan's attempt to download a glyph's source, or nil. It is always nil during an apply.
 func Failure(w *port.World, g *scrolls.Glyph) *DownloadError {

@@ -35,7 +35,7 @@ func keepsOthersOut(n host.Node) bool {
 	return isPrivateFile || isPrivateDir
 }
 
-// A Filter decides which lines of one file a plan shows (ADR 0023). Every kind that shows a file's diff uses it.
+// A Filter decides which lines of one file a plan shows (docs/design/secrets.md). Every kind that shows a file's diff uses it.
 type Filter struct {
 	isProtected bool
 	// allowedLines are the lines passed to Allow, and keyLines those of private keys.

@@ -1,5 +1,5 @@
 // Package modulesteps recognizes the programs that golem's own modules run. It goes by their command lines, which are
-// the same in every released copy of a module (ADR 0188).
+// the same in every released copy of a module (docs/design/images.md).
 package modulesteps
 
 import (

@@ -1,4 +1,4 @@
-// Package programs decides what a plan does about a program that a glyph needs and the host lacks (ADR 0172).
+// Package programs decides what a plan does about a program that a glyph needs and the host lacks (docs/design/plans.md).
 //
 // A kind describes the program as a MissingError, and passes that to Await in its Prepare. Await accepts the glyph if a
 // planned package brings the program, warns if another earlier change may, and otherwise stops the glyph's leaf.

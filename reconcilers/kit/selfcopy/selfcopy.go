@@ -3,7 +3,7 @@
 //
 // Each user, like "restic" or "postgresql-shop", has a directory of its own, which its module's undo deletes. The binaries in
 // them are hard links to one file. So no module needs to know the others, which may be released copies or belong to
-// other scrolls (ADR 0142).
+// other scrolls (docs/design/databases.md).
 package selfcopy
 
 import (

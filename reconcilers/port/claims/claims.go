@@ -1,4 +1,4 @@
-// Package claims answers whose bytes a path holds: golem's, or an application's (ADR 0174).
+// Package claims answers whose bytes a path holds: golem's, or an application's (docs/design/files.md).
 //
 // Each kind states its claims in its traits. Backups, checkpoints, purges, captured commands and compose ask here, and
 // never read the arguments of another kind's glyph.

@@ -1,4 +1,4 @@
-// Package due keeps the triggers and checks that a run must still carry out, with one owner for each unit (ADR 0201).
+// Package due keeps the triggers and checks that a run must still carry out, with one owner for each unit (docs/design/triggers.md).
 // The plan and the run both ask a [Queue], so they agree on each reload and restart. The package does no I/O and reads
 // no clock.
 //

@@ -1,4 +1,4 @@
-// Package readback checks that an undo has taken effect, before golem reports it (ADR 0211).
+// Package readback checks that an undo has taken effect, before golem reports it (docs/design/undo.md).
 //
 // Each reconciler's ReadBack observes the things that a step has recorded. A thing that still has the state which the
 // undo should have ended fails the undo. Any other state counts as somebody else's write. The engine asks through a [Look].

@@ -1,4 +1,4 @@
-// Package triggers decides which changes fire a trigger like reload_on. The engine and the kinds both ask here (ADR 0168).
+// Package triggers decides which changes fire a trigger like reload_on. The engine and the kinds both ask here (docs/design/triggers.md).
 //
 // An entry of a trigger is a path, a key, or a pattern of either. port.Trigger.Matches compares keys only.
 package triggers

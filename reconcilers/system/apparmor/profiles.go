@@ -1,4 +1,4 @@
-// Package apparmor keeps the kernel's AppArmor profiles in step with the files that a run removes or restores (ADR 0199).
+// Package apparmor keeps the kernel's AppArmor profiles in step with the files that a run removes or restores (docs/design/kernel.md).
 // Neither a reload of apparmor.service nor the purge of a package unloads a profile. On a host that is not booted, or whose
 // kernel has no AppArmor, the package does nothing.
 package apparmor

@@ -10,8 +10,8 @@ import (
 	"golem/reconcilers/system/dpkg"
 )
 
-// A package's postinst gets the version that dpkg last set up, and migrates the data from there. The flags in this file keep
-// it from repeating a migration (ADR 0178). Both use hooks, which run under apt's lock, after apt has chosen its packages.
+// A package's postinst gets the version that dpkg last set up, and migrates the data from there. The flags in this file keep it from
+// repeating a migration (docs/design/checkpoints.md). Both use hooks, which run under apt's lock, after apt has chosen its packages.
 
 // MigratedFlags returns the flags of an installation that tell each package's postinst another version than the installed one.
 // dpkg keeps that version in the field Config-Version, which only an unfinished package may have. The hook writes such an

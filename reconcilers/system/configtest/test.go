@@ -55,7 +55,7 @@ type memory struct {
 }
 
 // A pass records that a test succeeded just before a reload. Run skips the test if nothing but that reload has changed the
-// host since (ADR 0126).
+// host since (docs/design/speed.md).
 type pass struct {
 	id, unit string
 	changes  int64 // the host's ChangeCount

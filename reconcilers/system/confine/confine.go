@@ -1,4 +1,4 @@
-// Package confine keeps the programs that golem runs in a chroot or an image's build away from the builder (ADR 0186).
+// Package confine keeps the programs that golem runs in a chroot or an image's build away from the builder (docs/design/images.md).
 //
 //   - confine.go hides the builder's kernel and /run from a program.
 //   - scripts.go keeps the scripts of packages from starting services.

@@ -1,4 +1,4 @@
-// Package grub makes GRUB boot a new kernel once as a trial, and reinstalls GRUB after a rollback of its packages (ADR 0103).
+// Package grub makes GRUB boot a new kernel once as a trial, and reinstalls GRUB after a rollback of its packages (docs/design/upgrades.md).
 //
 // It acts only on setups that it recognizes from their files, and returns a reason for every other setup.
 //

@@ -15,7 +15,7 @@ import (
 const sourceLabel = "containerd.io/distribution.source."
 
 // registryDigest chooses Image.Digest among an image's RepoDigests. With the containerd image store, docker makes up one
-// for each tag from the image's id, also for a local build (ADR 0243). In the other stores, an id is never a digest.
+// for each tag from the image's id, also for a local build. In the other stores, an id is never a digest.
 func (s Store) registryDigest(ctx context.Context, id string, digests []string) (string, error) {
 	i := slices.IndexFunc(digests, func(digest string) bool { return !strings.HasPrefix(digest, holdRepository+"@") })
 	if i < 0 {

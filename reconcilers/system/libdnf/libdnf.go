@@ -1,4 +1,4 @@
-// Package libdnf talks to dnf 4 through its Python API, which tells and does what dnf's command line cannot (ADR 0237).
+// Package libdnf talks to dnf 4 through its Python API, which tells and does what dnf's command line cannot (docs/design/dnf.md).
 //
 // driver.py runs on the host, with dnf's own interpreter. protocol.go has its requests and replies, and failure.go its errors.
 package libdnf

@@ -1,5 +1,5 @@
 // Package privatekey recognizes a file that holds a private key, by its name, its mode and its text. No program can make
-// the same key again, so such a file is never a cache (ADR 0208).
+// the same key again, so such a file is never a cache (docs/design/change-sets.md).
 package privatekey
 
 import (

@@ -12,7 +12,7 @@ import (
 )
 
 // At a daemon-reload, systemd stops each running unit whose new BindsTo= names a unit that is not running. The stopped unit
-// ran before golem's action, so it gets a note like a unit that golem restarts (ADR 0202), and golem starts it again.
+// ran before golem's action, so it gets a note like a unit that golem restarts (docs/design/services.md), and golem starts it again.
 
 // reboundOf returns the units that this process's daemon-reloads may have stopped. The value is true until StartUnbound has
 // looked at the unit.

@@ -13,7 +13,7 @@ import (
 	"golem/reconcilers/system/unitfiles"
 )
 
-// This file stands in for systemd on a host that is not booted (ADR 0187). No unit runs there. golem reads units from their
+// This file stands in for systemd on a host that is not booted (docs/design/images.md). No unit runs there. golem reads units from their
 // files, and systemctl only reads and changes their links.
 
 // linkVerbs are the commands of systemctl that work without systemd.

@@ -17,7 +17,7 @@ import (
 	"golem/reconcilers/port"
 )
 
-// An actionQueue holds the stops and restarts that would have killed golem, until RunQueued (ADR 0205). A file in /run
+// An actionQueue holds the stops and restarts that would have killed golem, until RunQueued (docs/design/services.md). A file in /run
 // has a copy, so the next run makes up for a golem that is killed first. A reboot makes the actions needless.
 //
 // A unit with a queued stop is shown as stopped. So no caller needs to know of the queue, and an undo starts that unit.

@@ -13,7 +13,7 @@ import (
 )
 
 // Before golem restarts or reloads a system unit, the unit's owner in World.Due notes that it runs, and which units go
-// down with it. This file makes those notes, and starts the noted units again (ADR 0202).
+// down with it. This file makes those notes, and starts the noted units again (docs/design/services.md).
 
 // RunningDependents returns the running units that go down with u through Requires=, PartOf= or BindsTo=, nearest first.
 func RunningDependents(ctx context.Context, w *port.World, u *Unit) (all []*Unit, err error) {

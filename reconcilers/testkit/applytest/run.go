@@ -85,7 +85,7 @@ func (h *TempHost) RunChecked(t *rapid.T, s *scrolls.Scroll, lineage string) (re
 	switch {
 	case errors.As(err, new(*scrolls.Diagnostics)),
 		errors.As(err, new(*port.AttrError)),                      // refused because of another scroll's glyph
-		err != nil && strings.Contains(err.Error(), "lies aside"): // refused because of a directory that a removed glyph purged (ADR 0067)
+		err != nil && strings.Contains(err.Error(), "lies aside"): // refused because of a directory that a removed glyph purged
 		if diff := Compare(before, h.Fingerprint(t, true)); diff != "" {
 			t.Fatalf("a refused scroll changed the host: %v\n%s", err, diff)
 		}

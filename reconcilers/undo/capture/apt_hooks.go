@@ -16,7 +16,7 @@ import (
 )
 
 // An overlay does not record which process wrote a file. So golem makes apt log when its hooks start and end, and
-// attributes a file to the hooks if it was only written during those periods (ADR 0119).
+// attributes a file to the hooks if it was only written during those periods.
 const (
 	hookConfig = "/dev/golem-apt.conf"
 	hookLog    = "/dev/golem-apt.log"

@@ -19,7 +19,7 @@ import (
 )
 
 // This file finds a program's user data that somebody moved to another disk. It follows the links in the program's
-// directories, and searches by owner. To be safe, it assumes that an unreadable location holds data (ADR 0101).
+// directories, and searches by owner. To be safe, it assumes that an unreadable location holds data (docs/design/packages.md).
 
 // A dataSearch is the state of a planner's search for data outside the program's directories.
 type dataSearch struct {

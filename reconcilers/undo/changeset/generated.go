@@ -180,7 +180,7 @@ func RegenerateUnwatched(ctx context.Context, w *port.World, keep replace.Keeper
 const GeneratedSort = "generated file"
 
 // RegenerateLast schedules files for regeneration at the end of the run, because their tools read files that the run
-// may still remove. The schedule is journaled, so the next run finds it after a crash (ADR 0118).
+// may still remove. The schedule is journaled, so the next run finds it after a crash.
 func RegenerateLast(w *port.World, t *port.Turn, files []string) {
 	for _, file := range files {
 		port.SetLedgerEntry(t, w, GeneratedSort, file, &struct{}{})

@@ -10,7 +10,7 @@ import (
 )
 
 // rpm's database is one binary file, so a program's transaction cannot be taken out of it once another has followed. Undoing
-// only the files would leave rpm listing packages that the disk lacks. So such a set is undone whole, or not at all (ADR 0239).
+// only the files would leave rpm listing packages that the disk lacks. So such a set is undone whole, or not at all (docs/design/dnf.md).
 
 // RPMReason says why a set is not undone, if RPMWorkedSince reports true.
 const RPMReason = "rpm's database has changed again since"

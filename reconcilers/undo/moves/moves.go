@@ -1,4 +1,4 @@
-// Package moves detects recorded directories that root has moved and replaced with a symbolic link (ADR 0102). It runs
+// Package moves detects recorded directories that root has moved and replaced with a symbolic link (docs/design/files.md). It runs
 // before any kind inspects the host, and updates the paths in the journal's snapshot, so that kinds need not handle
 // moves.
 //

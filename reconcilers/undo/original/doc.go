@@ -1,5 +1,5 @@
 // Package original determines the content to restore at a path whose package was upgraded or removed after golem
-// recorded the original. The goal is the content that the path would have if golem had never run (ADR 0077).
+// recorded the original. The goal is the content that the path would have if golem had never run (docs/design/packages.md).
 //
 // Find returns a Note, which identifies the package that ships a path; the caller stores it with the original. Today
 // compares it with the packages' database and the host, and returns an Answer (today.go, gone.go) that includes the plan's

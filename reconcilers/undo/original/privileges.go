@@ -9,7 +9,7 @@ import (
 )
 
 // A file's privileges are its setuid bit, its setgid bit and its capabilities. An undo that restores a mode or an owner,
-// and leaves the content, must not give them to bytes that another user has written (ADR 0218).
+// and leaves the content, must not give them to bytes that another user has written.
 const (
 	setUID         = 0o4000
 	setGID         = 0o2000

@@ -10,8 +10,8 @@ import (
 // package can have this name.
 const HookAuthor = "(hook)"
 
-// SplitHooks separates a command's changes from those of the host's apt and dpkg hooks, which are never undone (ADR
-// 0119). A hook's change only counts as the command's if it is at or below a path that the command created earlier.
+// SplitHooks separates a command's changes from those of the host's apt and dpkg hooks, which are never undone.
+// A hook's change only counts as the command's if it is at or below a path that the command created earlier.
 func SplitHooks(changes []Change) (own, hooks []Change) {
 	if !slices.ContainsFunc(changes, func(c Change) bool { return c.Author == HookAuthor }) {
 		return changes, nil

@@ -59,7 +59,7 @@ func CanRollBack(h *host.Host) error {
 }
 
 // PrepareCopy gives a copy of golem a program's SELinux label, and returns an error unless systemd then runs the copy. golem
-// cannot test that by itself: systemd has other mounts, and another domain (ADR 0242). name is that of the Rollback.
+// cannot test that by itself: systemd has other mounts, and another domain. name is that of the Rollback.
 func PrepareCopy(ctx context.Context, h *host.Host, name, program string) error {
 	if err := selinux.LabelProgram(h, program); err != nil {
 		return err

@@ -37,7 +37,7 @@ const (
 	Stopped    State = "stopped"
 )
 
-// Judge is the one rule for whether a container is up, in runs and in `golem status` (ADR 0152).
+// Judge is the one rule for whether a container is up, in runs and in `golem status`.
 func Judge(c Container, now time.Time) State {
 	switch {
 	case c.Status == "restarting":

@@ -1,5 +1,5 @@
 // Package modulecheck has the checks of the modules admins, sshd, firewall and open-port, which call it through golem for-module.
-// Each judges the result together with the host's other settings, and changes none of them (ADR 0155).
+// Each judges the result together with the host's other settings, and changes none of them (docs/design/users.md).
 package modulecheck
 
 import (

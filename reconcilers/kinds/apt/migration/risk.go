@@ -1,4 +1,4 @@
-// Package migration knows which packages migrate their data when they get a new version (ADR 0178).
+// Package migration knows which packages migrate their data when they get a new version (docs/design/checkpoints.md).
 //
 //   - risk.go decides whether an update may migrate data, and words the warnings. servers.go lists the known servers.
 //   - dbconfig.go finds the databases and dumps of dbconfig-common, and remembers the version of a database whose package was rolled back.

@@ -18,7 +18,7 @@ import (
 )
 
 // golem has no record of the scripts of a package that it did not install. So the log of that package's purge is the only
-// record of its configuration, and the journal keeps the removal until the package returns (ADR 0226).
+// record of its configuration, and the journal keeps the removal until the package returns (docs/design/packages.md).
 
 // purgedSuffix is appended to a package's name to form the journal key of such a removal.
 const purgedSuffix = "/purged"

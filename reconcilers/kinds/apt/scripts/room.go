@@ -16,7 +16,7 @@ import (
 )
 
 // A removal saves each file twice on the journal's disk: in the log of apt's writes, and then in the journal. It always leaves
-// enough free space for its own undo (ADR 0090).
+// enough free space for its own undo (docs/design/packages.md).
 
 // undoRoom is the disk space reserved for an undo's log and the journal's tables.
 const undoRoom = 512 << 10

@@ -16,7 +16,7 @@ import (
 )
 
 // A daemon that runs as root may create its state directory itself, as dockerd does with /var/lib/docker. No file list, script
-// log or account then connects the directory to its package. This file finds such data by name (ADR 0101).
+// log or account then connects the directory to its package. This file finds such data by name (docs/design/packages.md).
 
 // stateRoots are the directories in which services create their state directories.
 var stateRoots = []string{"/var/lib", "/var/spool"}

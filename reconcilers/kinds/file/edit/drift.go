@@ -12,7 +12,7 @@ import (
 
 // A Drift undoes the edits of a file for a repair, after somebody may have changed the file. If an edit's own text was
 // changed, Drift first restores that text in memory, and then undoes the edit with the recorded undo data. So a change by
-// hand goes to a backup, and never becomes the original (ADR 0170).
+// hand goes to a backup, and never becomes the original (docs/design/files.md).
 type Drift struct {
 	// Edits are the file's applied edits, oldest first.
 	Edits []state.Layer

@@ -1,5 +1,5 @@
 // Package recursive implements recursive = true of the kind "directory": it manages the owners and modes of all paths
-// beneath the directory (ADR 0089), as a second glyph with the key directory:PATH:recursive. Package paths manages the
+// beneath the directory (docs/design/files.md), as a second glyph with the key directory:PATH:recursive. Package paths manages the
 // directory itself.
 //
 // # Files

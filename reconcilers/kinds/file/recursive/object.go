@@ -130,7 +130,7 @@ func (o *object) hash() (string, error) {
 }
 
 // A granted is the ACL of a path with grants from access glyphs. Grants widen the mode's group bits, so the mode is
-// compared without them (ADR 0018).
+// compared without them (docs/design/files.md).
 type granted struct {
 	grants     []host.Grant
 	acl, plain host.ACL // with and without the grants
