@@ -60,7 +60,10 @@ func besideRPM(m *machine.Machine, toy string, args []string) string {
 
 func TestACapturedCommandLeavesRpmAndTheDiskInAgreement(t *testing.T) {
 	t.Parallel()
-	m := machine.RPMHost(t)
+	machine.OnEachRPMHost(t, testCapturedCommands)
+}
+
+func testCapturedCommands(_ *testing.T, m *machine.Machine) {
 	install(m, "shop-1.0")
 
 	for name, capture := range map[string]string{"InACopy": "true", "Live": `"live"`} {
@@ -161,7 +164,10 @@ func TestACapturedCommandLeavesRpmAndTheDiskInAgreement(t *testing.T) {
 
 func TestAnOriginalFollowsItsRPM(t *testing.T) {
 	t.Parallel()
-	m := machine.RPMHost(t)
+	machine.OnEachRPMHost(t, testOriginals)
+}
+
+func testOriginals(t *testing.T, m *machine.Machine) {
 	const mine = `file "shipped" {
   for_each = toset(["/etc/shop/defaults.conf", "/etc/shop/shop.conf", "/usr/share/shop/lib"])
   path     = each.key

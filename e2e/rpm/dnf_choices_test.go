@@ -8,7 +8,10 @@ import (
 
 func TestDnfsPlanIsTrueForSuccessorsKernelsAndFoundFiles(t *testing.T) {
 	t.Parallel()
-	m := machine.RPMHost(t)
+	machine.OnEachRPMHost(t, testSuccessorsAndKernels)
+}
+
+func testSuccessorsAndKernels(t *testing.T, m *machine.Machine) {
 	for name, tags := range map[string]string{"mta1": "Provides: MTA", "mta2": "Provides: MTA", "mta3": "Provides: MTA\nConflicts: mta2", "needmta": "Requires: MTA"} {
 		m.BuildRPM(name, "1.0", specHeader+tags+"\n%description\n%files\n")
 	}

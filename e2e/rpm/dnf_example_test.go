@@ -52,9 +52,15 @@ func TestOneExampleAppliesWithAptAndWithDnfAndATypoIsRolledBackOnBoth(t *testing
 	wantText(debian, failingText(debian, 1, `dnf "nginx" {}`), "Declare the package with the kind apt")
 	applyExampleAndATypo(debian, "apt:nginx", "debian")
 
-	m := machine.RPMHost(t)
-	m.CopyIn(debian.Inside("/usr/sbin/nginx"), "/root/nginx")
+	nginx := debian.Read("/usr/sbin/nginx")
 	debian.Cut()
+	machine.OnEachRPMHost(t, func(t *testing.T, m *machine.Machine) {
+		m.Write("/root/nginx", nginx)
+		testExampleWithDnf(t, m)
+	})
+}
+
+func testExampleWithDnf(t *testing.T, m *machine.Machine) {
 	m.BuildRPM("nginx", "1.22", nginxSpec)
 	m.Publish("nginx-1.22")
 	found := promised(m)

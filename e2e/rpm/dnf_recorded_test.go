@@ -36,7 +36,10 @@ var (
 // TestTheRecordedAnswersAreThoseOfTheRealDnf sends the recorded requests to golem's driver. The laws' simulated dnf is held to the same file.
 func TestTheRecordedAnswersAreThoseOfTheRealDnf(t *testing.T) {
 	t.Parallel()
-	m := machine.RPMHost(t)
+	machine.OnEachRPMHost(t, testRecordedAnswers)
+}
+
+func testRecordedAnswers(t *testing.T, m *machine.Machine) {
 	recorded, err := txtar.ParseFile(answersFile)
 	m.Check(err)
 	driver, err := os.ReadFile(driverFile)

@@ -26,7 +26,10 @@ func besideAFile(glyphs, text string) string {
 
 func TestBadInputForDnfStopsOnlyItsLeafWithTheNextStep(t *testing.T) {
 	t.Parallel()
-	m := machine.RPMHost(t)
+	machine.OnEachRPMHost(t, testBadInput)
+}
+
+func testBadInput(t *testing.T, m *machine.Machine) {
 	m.BuildRPM("legacy", "1.0", specHeader+"Requires: epochy = 0:2.0\n%description\n%files\n")
 	m.Publish()
 	m.Sh("dnf -qy install shop-1.0 addon epochy; rpm -U /srv/rpms/oldtool-1.0.rpm 2>/dev/null; dnf -q versionlock add shop")
@@ -83,7 +86,10 @@ func TestBadInputForDnfStopsOnlyItsLeafWithTheNextStep(t *testing.T) {
 
 func TestDnfsReplacementsKernelsAndInterruptedTransactionsAreUndone(t *testing.T) {
 	t.Parallel()
-	m := machine.RPMHost(t)
+	machine.OnEachRPMHost(t, testReplacementsAndKills)
+}
+
+func testReplacementsAndKills(t *testing.T, m *machine.Machine) {
 	m.Sh("dnf -qy install slow-1.0 badpreun toy-kernel-1 toy-kernel-2 toy-kernel-3; rpm -U /srv/rpms/oldtool-1.0.rpm 2>/dev/null")
 	found := promised(m)
 

@@ -10,7 +10,10 @@ import (
 
 func TestAnRPMComesAndGoesWithItsDependenciesAndItsKey(t *testing.T) {
 	t.Parallel()
-	m := machine.RPMHost(t)
+	machine.OnEachRPMHost(t, testInstallAndRemoval)
+}
+
+func testInstallAndRemoval(t *testing.T, m *machine.Machine) {
 	m.Publish(append(firstShop, "addon-1.0")...)
 	repository, key := m.Read("/etc/yum.repos.d/toys.repo"), m.Read(machine.ToyKey)
 	m.Sh("rm /etc/yum.repos.d/toys.repo " + machine.ToyKey)
@@ -80,7 +83,10 @@ file "/etc/yum.repos.d/toys.repo" { source = "toys.repo" }
 
 func TestAnRPMFromBeforeGolemComesBackAsItWasFoundWithoutItsRepository(t *testing.T) {
 	t.Parallel()
-	m := machine.RPMHost(t)
+	machine.OnEachRPMHost(t, testFoundPackages)
+}
+
+func testFoundPackages(t *testing.T, m *machine.Machine) {
 	serveRepositoryByHTTP(m)
 	m.Sh(`dnf -qy install shop-1.0; systemctl enable -q --now shop.service
 echo mine | tee -a /etc/shop/shop.conf /etc/shop/defaults.conf; echo patched >>/usr/share/shop/lib`)

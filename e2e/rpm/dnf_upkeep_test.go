@@ -8,7 +8,10 @@ import (
 
 func TestDnfsUndoSurvivesUpkeepByHand(t *testing.T) {
 	t.Parallel()
-	m := machine.RPMHost(t)
+	machine.OnEachRPMHost(t, testUpkeep)
+}
+
+func testUpkeep(_ *testing.T, m *machine.Machine) {
 	const first = "shop-1.0:user shop-doc-1.0:weak-dependency shop-libs-1.0:dependency"
 	const second, absent = `dnf "shop" { version = "2.0" }`, `dnf "shop" { ensure = "absent" }`
 	m.Sh("dnf -qy install shop-1.0")

@@ -18,7 +18,10 @@ func useModule(m *machine.Machine, name string, inputs ...string) string {
 
 func TestGolemKnowsEnterpriseLinux(t *testing.T) {
 	t.Parallel()
-	m := machine.RPMHost(t)
+	machine.OnEachRPMHost(t, testFamily)
+}
+
+func testFamily(_ *testing.T, m *machine.Machine) {
 	m.Declare("")
 
 	step(m, "AMissingProgramsHintNamesDnf", func(t *testing.T, m *machine.Machine) {

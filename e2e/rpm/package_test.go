@@ -14,7 +14,10 @@ func TestTheRPMInstallsTheTimerAndLeavesTheJournal(t *testing.T) {
 	steady.Programs.Only(t, "it builds and installs the package")
 	t.Parallel()
 	packages := map[string]string{"/root/old.rpm": machine.RPMPackage(t, 1), "/root/new.rpm": machine.RPMPackage(t, 0)}
-	m := machine.RPMHost(t)
+	machine.OnEachRPMHost(t, func(t *testing.T, m *machine.Machine) { testGolemsRPM(t, m, packages) })
+}
+
+func testGolemsRPM(t *testing.T, m *machine.Machine, packages map[string]string) {
 	m.Must("rm", "/usr/local/bin/golem")
 	for to, from := range packages {
 		data, err := os.ReadFile(from)

@@ -99,7 +99,7 @@ var BaseTree = sync.OnceValues(func() (string, error) {
 		return "", err
 	}
 	key := fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, TreeRecipe, archiveSource)))[:16]
-	tree, err := CachedTree(cache, key, func(tree string) error { return makeTreeOf(Suite, tree, nil) })
+	tree, err := CachedTree(cache, key, func(tree string) error { return makeTreeOf(Suite, tree, archivePackages()) })
 	if err != nil {
 		return "", err
 	}
@@ -163,8 +163,8 @@ var recipeHash = regexp.MustCompile(`[0-9a-f]{12,}`)
 
 var heldTreeLocks sync.Map // key to file: a lock goes with its last open file
 
-// makeTreeOf makes a release's tree from the first mirror that has it, with more packages in its archive.
-func makeTreeOf(suite, tree string, more []string) error {
+// makeTreeOf makes a release's tree from the first mirror that has it, with the named packages in its archive.
+func makeTreeOf(suite, tree string, archive []string) error {
 	mirrors := append([]string{""}, OwnMirrors()...)
 	if namedMirror != "" {
 		mirrors = []string{namedMirror}
@@ -177,7 +177,7 @@ func makeTreeOf(suite, tree string, more []string) error {
 			if err := Debootstrap(suite, root, mirror); err != nil {
 				return err
 			}
-			return finishTree(root, more)
+			return finishTree(root, archive)
 		})
 		if err == nil {
 			return nil
@@ -222,13 +222,13 @@ func OwnMirrors() []string {
 }
 
 // finishTree makes a bare tree a host that holds still and needs no network.
-func finishTree(tree string, more []string) error {
+func finishTree(tree string, archive []string) error {
 	in := InTree(tree)
 	// What debootstrap fetched stays: a host's archive has what the host has.
 	steps := []func() error{
 		func() error { return updateFromMirror(tree) },
 		func() error {
-			return in(slices.Concat([]string{"apt-get", "install", "--yes", "--download-only", "--no-install-recommends"}, archivePackages(), more)...)
+			return in(slices.Concat([]string{"apt-get", "install", "--yes", "--download-only", "--no-install-recommends"}, archive)...)
 		},
 		func() error { return fillArchive(tree) },
 		func() error { return in("apt-get", "clean") },

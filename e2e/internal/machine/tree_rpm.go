@@ -2,13 +2,13 @@ package machine
 
 import (
 	"embed"
+	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"golem/e2e/internal/harness"
@@ -22,6 +22,8 @@ const (
 	toysDir = "/srv/toys"
 	// ToyKey is the public key that signed the toy packages. A new host has not imported it.
 	ToyKey = "/etc/pki/rpm-gpg/RPM-GPG-KEY-toys"
+	// RealKeys has the signing keys of AlmaLinux, Rocky Linux and EPEL, in the directories alma, rocky and epel. Only EL10 has it.
+	RealKeys = "/usr/share/distribution-gpg-keys"
 )
 
 const installDnf = `umask 022
@@ -32,17 +34,48 @@ apt-get install --yes --no-install-recommends -o APT::Cache-HashTableSize=196613
 rm /usr/sbin/policy-rc.d
 `
 
-var rpmTree = sync.OnceValues(func() (string, error) {
-	recipe := []any{installDnf}
-	err := eachRPMHostFile(func(name string, text []byte) error {
+// unpackRealKeys needs Debian 13.
+const unpackRealKeys = `cd /tmp
+apt-get download -o APT::Cache-HashTableSize=196613 distribution-gpg-keys
+dpkg-deb --fsys-tarfile distribution-gpg-keys_*.deb | tar -C / -x ./usr/share/distribution-gpg-keys/alma \
+	./usr/share/distribution-gpg-keys/rocky ./usr/share/distribution-gpg-keys/epel
+rm distribution-gpg-keys_*.deb
+`
+
+// An EL is a major version of Enterprise Linux.
+type EL int
+
+const (
+	// EL9 is the Debian of the other hosts. Debian 12 has dnf 4.14 and rpm 4.18.
+	EL9 EL = 9
+	// EL10 is Debian 13, with dnf 4.23 and rpm 4.20. Its dnf loads no file lists.
+	EL10 EL = 10
+)
+
+func (el EL) String() string { return fmt.Sprintf("EL%d", int(el)) }
+
+// tree returns the cached tree of the version's host.
+func (el EL) tree() (string, error) {
+	name, suite, script := "rpm", Suite, installDnf
+	base, err := BaseTree()
+	if el == EL10 {
+		name, suite, script = "rpm-trixie", "trixie", installDnf+unpackRealKeys
+		base, err = CachedOver(suite, func(_, tree string) error { return makeTreeOf(suite, tree, nil) })
+	}
+	if err != nil {
+		return "", err
+	}
+	recipe := []any{script}
+	err = eachRPMHostFile(func(name string, text []byte) error {
 		recipe = append(recipe, name, string(text))
 		return nil
 	})
 	if err != nil {
 		return "", err
 	}
-	return CachedOver("rpm", func(base, tree string) error { return TreeOver(base, tree, makeRPMLikeness) }, recipe...)
-})
+	install := func(tree, mirror string) error { return el.makeLikeness(tree, "deb "+mirror+" "+suite+" main\n", script) }
+	return CachedOver(name, func(_, tree string) error { return TreeOver(base, tree, install) }, recipe...)
+}
 
 func eachRPMHostFile(visit func(name string, text []byte) error) error {
 	names, err := fs.Glob(rpmHostFiles, "rpmhost/*")
@@ -69,8 +102,8 @@ func copyToys(root string) error {
 	return eachRPMHostFile(func(name string, text []byte) error { return os.WriteFile(filepath.Join(dir, name), text, 0o755) })
 }
 
-func makeRPMLikeness(tree, mirror string) error {
-	if err := WithSources(tree, Source(mirror), func() error { return InTree(tree)("sh", "-ec", installDnf) }); err != nil {
+func (el EL) makeLikeness(tree, sources, script string) error {
+	if err := WithSources(tree, sources, func() error { return InTree(tree)("sh", "-ec", script) }); err != nil {
 		return err
 	}
 	if err := copyToys(tree); err != nil {
@@ -78,11 +111,11 @@ func makeRPMLikeness(tree, mirror string) error {
 	}
 	// rpm needs /proc, and gpg's agent must end with the script.
 	cmd := exec.Command("unshare", "--pid", "--fork", "--mount-proc="+filepath.Join(tree, "proc"), "chroot", tree, "bash", "-e", toysDir+"/likeness.sh")
-	cmd.Env = []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "LC_ALL=C.UTF-8"}
+	cmd.Env = []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "LC_ALL=C.UTF-8", fmt.Sprintf("el=%d", el)}
 	return harness.Quiet(cmd)
 }
 
-// RPMHost boots a Debian that real dnf 4 and rpm manage. It has AlmaLinux 9's os-release, sshd.service, the group wheel, a
+// Boot boots a Debian that real dnf 4 and rpm manage. It has AlmaLinux's os-release, sshd.service, the group wheel, a
 // stopped firewalld, and neither apt nor dpkg. rpm knows only toy-release. The repository "toys" has all files in /srv/rpms:
 //
 //	shop, shop-libs 1.0, 2.0    a unit, a user, %config and %config(noreplace) in /etc/shop, a generated key, a migration
@@ -95,14 +128,33 @@ func makeRPMLikeness(tree, mirror string) error {
 //	slow 1.0, 2.0               %post creates /run/slow.began, and waits while /run/slow exists
 //	unsigned 1.0                no signature
 //
-// Each has the release 1.el9 and the architecture noarch. Arguments go to systemd-nspawn.
+// Each has the release 1.el9, on both hosts, and the architecture noarch. Arguments go to systemd-nspawn.
 // Under make test-rhel, the host is a real Enterprise Linux, which has other packages, too.
-func RPMHost(t testing.TB, args ...string) *Machine {
+func (el EL) Boot(t testing.TB, args ...string) *Machine {
 	t.Helper()
 	if isThrowAway {
 		return throwAwayHost(t)
 	}
-	return bootForServers(t, rpmTree, args)
+	return bootForServers(t, el.tree, args)
+}
+
+// RPMHost is EL9.Boot, for a test that needs only one of the hosts.
+func RPMHost(t testing.TB, args ...string) *Machine {
+	t.Helper()
+	return EL9.Boot(t, args...)
+}
+
+// OnEachRPMHost runs a story in the subtests EL9 and EL10, one after the other. Under make test-rhel, it runs the story once.
+func OnEachRPMHost(t *testing.T, story func(t *testing.T, m *Machine)) {
+	t.Helper()
+	if isThrowAway {
+		story(t, throwAwayHost(t))
+		return
+	}
+	Need(t)
+	for _, el := range []EL{EL9, EL10} {
+		t.Run(el.String(), func(t *testing.T) { story(t, el.Boot(t)) })
+	}
 }
 
 // Publish leaves exactly the named packages, like "shop-1.0", in the repository "toys". Without names, it gets all.

@@ -1,9 +1,16 @@
-# Turns a Debian tree that has dnf into a likeness of Enterprise Linux 9. No program in it is that family's own build.
+# Turns a Debian tree that has dnf into a likeness of Enterprise Linux $el. No program in it is that family's own build.
 umask 022
 
 # Debian's rpm keeps its database in the home, and its dnf.conf lacks the family's settings.
 mkdir -p /etc/rpm /etc/dnf/protected.d /etc/dnf/plugins
-printf '%%_dbpath /var/lib/rpm\n' >/etc/rpm/macros
+database=/var/lib/rpm
+if [ "$el" -ge 10 ]; then
+	database=/usr/lib/sysimage/rpm
+	mkdir -p $database
+	rm -rf /var/lib/rpm
+	ln -s ../..$database /var/lib/rpm
+fi
+printf '%%_dbpath %s\n' $database >/etc/rpm/macros
 # Debian 13's rpm gives scriptlets namespaces of their own, which the family's does not. It also warns if there is no logind.
 printf '%%__transaction_%s %%{nil}\n' unshare systemd_inhibit >>/etc/rpm/macros
 printf '[main]\ngpgcheck=1\ninstallonly_limit=3\nclean_requirements_on_remove=True\nbest=True\nskip_if_unavailable=False\n' >/etc/dnf/dnf.conf
@@ -15,9 +22,9 @@ echo toy-release >/etc/dnf/protected.d/toy-release.conf
 [ -e /usr/bin/dnf ] || ln -s dnf-3 /usr/bin/dnf
 rpm --initdb
 
-/srv/toys/toy toy-release toy-release 9 'el 9'
+/srv/toys/toy toy-release toy-release "$el" "el $el"
 bash -e /srv/toys/toys.sh
-rpm -U --replacefiles --notriggers /srv/rpms/toy-release-9.rpm
+rpm -U --replacefiles --notriggers "/srv/rpms/toy-release-$el.rpm"
 
 # The family's names: sshd.service without an alias, wheel, closed shadow files, and a mailbox for each new user.
 units=/usr/lib/systemd/system
