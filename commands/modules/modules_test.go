@@ -59,3 +59,16 @@ func TestACopysReadmeLinksToTheCopyBesideIt(t *testing.T) {
 		t.Errorf("the README of firewall has no link to that of open-port:\n%s", readme)
 	}
 }
+
+// The examples link to the modules' folders, which have neither a README nor an OriginFile.
+func TestAFolderOfTheSourceCountsAsACurrentCopy(t *testing.T) {
+	all, err := All()
+	must(t, err)
+	for _, m := range all {
+		c, err := ReadCopy(all, m.Name, "2.0.0")
+		must(t, err)
+		if c == nil || c.Age != Current {
+			t.Errorf("the folder %s is not recognized as a current copy", m.Name)
+		}
+	}
+}
