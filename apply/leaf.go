@@ -92,7 +92,7 @@ func (x *executor) writeLeaf(ctx context.Context, leaf *plan.Leaf) (run *leafRun
 	return run, err
 }
 
-// beginLeaf gives the executor a leaf's policy and an empty watch.
+// beginLeaf makes a leaf the running one, and reports its start. A leaf that has begun earlier keeps its finished steps.
 func (x *executor) beginLeaf(leaf *plan.Leaf) *leafRun {
 	run, begun := &leafRun{leaf: leaf}, x.unfinishedLeaves[leaf.Path]
 	if begun != nil {

@@ -41,13 +41,11 @@ func (x *executor) sharedAction(first *plan.Leaf) *plan.Due {
 	return &x.plan.Due[at]
 }
 
-// groupAt returns the leading leaves that share an action, or else the first leaf.
+// groupAt returns the first leaf, together with the leaves right after it that share its reload or restart.
 func (x *executor) groupAt(leaves []*plan.Leaf) []*plan.Leaf {
-	n := 1
-	for action := x.sharedAction(leaves[0]); action != nil && n < len(leaves); n++ {
-		if !slices.Contains(action.SharedBy, leaves[n].Path) {
-			break
-		}
+	action, n := x.sharedAction(leaves[0]), 1
+	for action != nil && n < len(leaves) && slices.Contains(action.SharedBy, leaves[n].Path) {
+		n++
 	}
 	return leaves[:n]
 }

@@ -95,7 +95,7 @@ func restsOn(s, before *state.Step) bool {
 	return s.Resource == before.Resource || (removesByProduct && isNeeded)
 }
 
-// A leafHistory holds the leaves of a run that have ended with their changes on the host.
+// A leafHistory lists the finished leaves whose changes are still applied. A failed trigger or check may undo one of them.
 type leafHistory struct {
 	ties     *leafTies
 	finished map[string]*leafRun

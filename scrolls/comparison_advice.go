@@ -97,8 +97,8 @@ func (j *comparisonJudge) untypedVariable(expr hclsyntax.Expression, value cty.V
 	return v
 }
 
-// corrected returns the comparison with constants that can equal its subject, or "" unless it compares a reference with
-// constants that have such a form.
+// corrected rewrites a comparison so that it can be true: `host.os.version_id == 12` becomes `host.os.version_id == "12"`.
+// The result is "" if the subject is no plain reference, or if a constant has no form that the subject can equal.
 func (j *comparisonJudge) corrected(c comparison, s sides) string {
 	subject, constants := referenceIn(c.subject), []hclsyntax.Expression{c.other}
 	if list, ok := c.other.(*hclsyntax.TupleConsExpr); ok {

@@ -9,7 +9,7 @@ import (
 // ImageIDs maps each service of a resource to its image's id. A resource without services uses the key "".
 type ImageIDs map[string]string
 
-// ReturnIn reports whether a change from before to after switches a service to its image in ids.
+// ReturnIn reports whether a change brings back one of these images: a service has that image after the change, but not before.
 func (ids ImageIDs) ReturnIn(before, after ImageIDs) bool {
 	for name, id := range ids {
 		if id != "" && after[name] == id && before[name] != id {

@@ -17,7 +17,7 @@ type Writer struct {
 	Seen string
 }
 
-// A Verdict says whether a host may write.
+// A Verdict says whether this host may add snapshots to the repository, or why another machine's snapshots forbid that.
 type Verdict int
 
 const (

@@ -161,10 +161,11 @@ func (w *walk) follow(link Link, owner int) error {
 
 // whyUsers returns the refusal of a link that another user can have made, or "".
 func (w *walk) whyUsers(link Link, owner int) string {
+	isInUsersDir := w.Owners != nil
 	switch {
 	case w.EntersUsersDirs && !w.isTrusted(owner):
 		return fmt.Sprintf("the link %s is not root's, so golem does not follow it: it belongs to %s", host.Quoted(link.Path), w.Host.UserName(owner))
-	case w.Owners != nil:
+	case isInUsersDir:
 		return fmt.Sprintf("resolve %s: %s is a link in a directory that other users may write to; golem follows none there",
 			host.Quoted(w.file), host.Quoted(link.Path))
 	}

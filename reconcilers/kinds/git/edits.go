@@ -31,13 +31,18 @@ func editedFiles(ctx context.Context, w *port.World, dir string) (names []string
 		return nil, err
 	}
 	records, err := r.status(ctx)
+	if err != nil {
+		return nil, err
+	}
 	for _, record := range records {
-		name := record[min(3, len(record)):]
-		if file, err := r.absolute(name); err != nil {
+		name := record[min(len("XY "), len(record)):] // git status puts two letters and a space before each name
+		file, err := r.absolute(name)
+		if err != nil {
 			return nil, err
-		} else if !r.manages(file) {
+		}
+		if !r.manages(file) {
 			names = append(names, name)
 		}
 	}
-	return names, err
+	return names, nil
 }

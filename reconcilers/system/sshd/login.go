@@ -12,7 +12,7 @@ import (
 	"golem/reconcilers/system/passwd"
 )
 
-// A Verdict says whether a user can log in. A greater one is nearer to a login.
+// A Verdict says whether a user can log in. The values are ordered: Refused < Unknown < Possible.
 type Verdict int
 
 const (

@@ -14,7 +14,7 @@ import (
 )
 
 // A Verdict says whether golem may stop or restart a unit now. Manager.Change asks for one before each stop and restart.
-// A feature asks by itself only to plan, or if it can neither skip nor queue the action.
+// Other code calls Manager.Judge only for a plan, or for an action that cannot wait until golem ends, like a backup's stop.
 type Verdict struct {
 	Verb, Unit string
 	// Refusal is the setting with which the unit forbids the action, like "RefuseManualStop"; "" for none.
