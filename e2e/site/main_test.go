@@ -58,6 +58,8 @@ func smallRepository(t *testing.T, text string) string {
 		"docs/README.md":     "# Manual\n\n## Pages\n\n| [Guide](guide.md) | [Kinds](kinds) |\n",
 		"docs/guide.md":      text,
 		"docs/kinds/web.md":  text,
+
+		"docs/design/README.md": "# Design\n",
 	} {
 		path := filepath.Join(dir, name)
 		check(t, os.MkdirAll(filepath.Dir(path), 0o755))
