@@ -73,7 +73,9 @@ func (el EL) tree() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	install := func(tree, mirror string) error { return el.makeLikeness(tree, "deb "+mirror+" "+suite+" main\n", script) }
+	install := func(tree, mirror string) error {
+		return el.makeLikeness(tree, "deb "+mirror+" "+suite+" main\n", script)
+	}
 	return CachedOver(name, func(_, tree string) error { return TreeOver(base, tree, install) }, recipe...)
 }
 
