@@ -89,5 +89,5 @@ func isShipped(w *port.World, path string, n host.Node) (bool, error) {
 	if note == nil || err != nil {
 		return false, err
 	}
-	return (&inquiry{w: w}).hasSum(path, n, note.Sum)
+	return HasSum(w, path, n, note.Sum)
 }

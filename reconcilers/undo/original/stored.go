@@ -29,7 +29,7 @@ func Stored(w *port.World, path string) (host.Node, error) {
 	if err != nil || note == nil {
 		return host.Nothing(), err
 	}
-	if isInstalled, err := (&inquiry{w: w}).hasSum(path, n, note.Sum); err != nil || !isInstalled {
+	if isInstalled, err := HasSum(w, path, n, note.Sum); err != nil || !isInstalled {
 		return host.Nothing(), err
 	}
 	if n.Size > host.MaxEditSize {

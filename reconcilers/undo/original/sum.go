@@ -11,6 +11,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/replace"
+	"golem/reconcilers/port"
 	"golem/reconcilers/system/dpkg"
 )
 
@@ -19,6 +20,8 @@ func hashOf(sum string) hash.Hash {
 	switch len(sum) / 2 {
 	case sha1.Size:
 		return sha1.New()
+	case sha256.Size224:
+		return sha256.New224()
 	case sha256.Size:
 		return sha256.New()
 	case sha512.Size384:
@@ -29,22 +32,25 @@ func hashOf(sum string) hash.Hash {
 	return md5.New()
 }
 
-// hasSum reports whether n is a file with the given checksum. If n has no stored content, it is read from the host.
-func (in *inquiry) hasSum(at string, n host.Node, want string) (bool, error) {
+// HasSum reports whether n is a file with the given checksum. If n has no stored content, it is read from the host.
+func HasSum(w *port.World, at string, n host.Node, want string) (bool, error) {
 	if n.Type != host.File || want == "" {
 		return false, nil
 	}
-	isOnHost := n.Data == nil && n.Blob == ""
+	if len(want) == len(n.Hash) {
+		return want == n.Hash, nil
+	}
+	isOnHost := n.Data == nil && n.Blob == "" && n.Src == nil && n.Local == ""
 	if isOnHost && len(want) == 2*md5.Size {
-		sum, err := dpkg.MD5(in.w.Host, at)
+		sum, err := dpkg.MD5(w.Host, at)
 		return sum == want, err
 	}
 	var src io.ReadCloser
 	var err error
 	if isOnHost {
-		src, err = in.w.Host.OpenAt(at)
+		src, err = w.Host.OpenAt(at)
 	} else {
-		src, err = replace.Open(n, in.w.Blobs)
+		src, err = replace.Open(n, w.Blobs)
 	}
 	if err != nil {
 		return false, host.Wrap(err, "read the original of", at)

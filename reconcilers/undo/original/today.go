@@ -198,7 +198,7 @@ func (in *inquiry) isPackages() (bool, error) {
 		isFromDpkg := in.isUpgraded() || in.cameLater() || hasPackageTime(in.Now)
 		return isShippedLink && isFromDpkg, nil
 	}
-	return in.hasSum(in.Path, in.Now, in.origin.Sum)
+	return HasSum(in.w, in.Path, in.Now, in.origin.Sum)
 }
 
 // hasPackageTime reports whether a timestamp is a whole second, as those from package archives are. That identifies the
@@ -247,7 +247,7 @@ func (in *inquiry) takeNow() error {
 // heldBack picks the version to restore when a new package version did not overwrite golem's file, as with a conffile.
 // It prefers the package's new file, like PATH.dpkg-dist, unless the saved file had manual edits.
 func (in *inquiry) heldBack() error {
-	current, err := in.hasSum(in.Path, in.Was, in.origin.Sum)
+	current, err := HasSum(in.w, in.Path, in.Was, in.origin.Sum)
 	if err != nil {
 		return err
 	}
@@ -299,7 +299,7 @@ func (in *inquiry) findNewer() (replace.PathNode, error) {
 		if err != nil {
 			return replace.PathNode{}, err
 		}
-		if same, err := in.hasSum(at, n, in.origin.Sum); err != nil || (same && n.Data != nil) {
+		if same, err := HasSum(in.w, at, n, in.origin.Sum); err != nil || (same && n.Data != nil) {
 			return replace.PathNode{Path: at, Node: n}, err
 		}
 	}
@@ -348,5 +348,5 @@ func (in *inquiry) wasAsShipped() (bool, error) {
 	if in.Was.Type == host.Link {
 		return in.Note.Sum == "" && hasPackageTime(in.Was), nil
 	}
-	return in.hasSum(in.Path, in.Was, in.Note.Sum)
+	return HasSum(in.w, in.Path, in.Was, in.Note.Sum)
 }
