@@ -23,7 +23,7 @@ var pastTheDoor = []struct{ where, names, why string }{
 	{"host/*.go host/replace host/linux", strings.Join(destroys, " "), "the door and its tools"},
 
 	{"kit/fetch adopt/scan_shipped.go kinds/container/create.go kinds/archive/enact.go kinds/database/purge.go kinds/database/mariadb_floats.go kinds/apt system/aptget", scratchCalls, "golem's scratch files"},
-	{"kinds/dnf/enact.go system/libdnf system/rpm/reasons.go", "os.RemoveAll os.Create", "scratch copies of RPMs and of dnf's history"},
+	{"kinds/dnf/enact.go system/libdnf system/rpm/history.go", "os.RemoveAll os.Create", "scratch copies of RPMs and of dnf's history"},
 	{"system/sshd/planned.go verify/lockout/closing.go", "os.WriteFile os.RemoveAll", "a private copy of sshd's planned files, for sshd -T to read"},
 	{"kinds/mount/file_bind.go", "host.Remove NoKeeper", "the empty file that golem has made as a mount point"},
 	{"kinds/compose/stage.go", scratchCalls, "a private copy of files, for compose to read"},
@@ -61,6 +61,7 @@ var pastTheDoor = []struct{ where, names, why string }{
 	{"kinds/user/enact.go kinds/user/linger.go port/store.go", "PutFiles Known", "only empty files are called known"},
 	{"kinds/command/created_file.go", "PutFiles", "the file was saved before the command that has just made it anew"},
 	{"kinds/apt", "PutFiles", "a package ships the file, by dpkg's sum"},
+	{"kinds/dnf/streams.go", "PutFiles", "only a module's file whose text is in the step"},
 	{"kinds/dnf/files.go", "PutFiles host.Remove", "edited files are backed up before the transaction; empty directories"},
 	{"undo/changeset/put.go", "Known", "a pack, a tree or a log of the journal has the file; the step that is undone wrote it; a lock"},
 }

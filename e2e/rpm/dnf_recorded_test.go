@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -15,7 +16,7 @@ import (
 
 const (
 	answersFile = "../../reconcilers/testkit/fakednf/testdata/answers.txtar"
-	driverFile  = "../../reconcilers/system/libdnf/driver.py"
+	driverDir   = "../../reconcilers/system/libdnf/"
 	// The recording has these in place of the key's fingerprint and id, which each cached tree draws anew.
 	recordedFingerprint, recordedID = "AAAABBBBCCCCDDDDEEEEFFFF000011110123ABCD", "0123abcd"
 
@@ -42,10 +43,14 @@ func TestTheRecordedAnswersAreThoseOfTheRealDnf(t *testing.T) {
 func testRecordedAnswers(t *testing.T, m *machine.Machine) {
 	recorded, err := txtar.ParseFile(answersFile)
 	m.Check(err)
-	driver, err := os.ReadFile(driverFile)
-	m.Check(err)
+	var driver []byte
+	for _, name := range []string{"driver.py", "downloads.py", "keys.py"} {
+		part, err := os.ReadFile(driverDir + name)
+		m.Check(err)
+		driver = append(driver, part...)
+	}
 	fingerprint := strings.TrimSpace(m.Sh("mkdir /root/kept; gpg --show-keys --with-colons " + machine.ToyKey + " 2>/dev/null | grep ^fpr | cut -d: -f10"))
-	toReal := strings.NewReplacer(recordedFingerprint, fingerprint, "KEPT", "/root/kept", `{"verb"`, `{"patience":0,"verb"`)
+	toReal := strings.NewReplacer(`"the toys' key"`, strconv.Quote(m.Read(machine.ToyKey)), "KEPT", "/root/kept", `{"verb"`, `{"patience":0,"verb"`)
 	toRecorded := strings.NewReplacer(fingerprint, recordedFingerprint, strings.ToLower(fingerprint[32:]), recordedID)
 	for i, step := range recorded.Files {
 		if files, isEdit := strings.CutPrefix(step.Name, "append mine to "); isEdit {
@@ -55,13 +60,7 @@ func testRecordedAnswers(t *testing.T, m *machine.Machine) {
 		request, err := json.Marshal(toReal.Replace(step.Name))
 		m.Check(err)
 		m.Write("/root/call.py", string(driver)+"\nmain("+string(request)+")\n")
-		reply := m.Must("python3", "-I", "/root/call.py")
-		var downloaded struct{ Files map[string]string }
-		m.Check(json.Unmarshal([]byte(reply), &downloaded))
-		for nevra, file := range downloaded.Files {
-			m.Must("cp", file, "/root/kept/"+nevra+".rpm")
-			reply = strings.ReplaceAll(reply, file, "KEPT/"+nevra+".rpm")
-		}
+		reply := strings.ReplaceAll(m.Must("python3", "-I", "/root/call.py"), "/root/kept", "KEPT")
 		text := armor.ReplaceAllString(newUsers.ReplaceAllString(toRecorded.Replace(reply), ""), `"armor": "the toys' key"`) + "\n"
 		if strings.HasPrefix(step.Name, `{"verb":"run"`) {
 			text += m.Sh(printState)

@@ -44,12 +44,18 @@ type batch struct {
 	tx     *transaction
 	// arrivals has dnf's description of each arriving package, by its NEVRA.
 	arrivals map[string]libdnf.Arrival
-	// obtainable has the NEVRAs of the installed packages whose files a repository has.
+	// contents has the paths of each arriving package, by its NEVRA.
+	contents map[string][]libdnf.File
+	// obtainable has the NEVRAs of the installed packages whose files dnf could download.
 	obtainable []string
 	// restores has the earlier state of each name that gets one back.
 	restores map[string]*snapshot
 	// firstVersions has original.FirstVersion for each name without a glyph, whose entry may be gone.
 	firstVersions map[string]string
+	// predecessors has the name under which golem installed a package that an upgrade has renamed.
+	predecessors map[string]string
+	// isOpen is true if only the run can resolve the transaction.
+	isOpen bool
 	// stays says for a name why its original does not come back.
 	stays        map[string]string
 	irreversible []string
@@ -58,7 +64,8 @@ type batch struct {
 
 func newBatch(ctx context.Context, w *port.World, outs []*port.Turn) (b *batch, err error) {
 	b = &batch{
-		ctx: ctx, w: w, outs: outs, tx: &transaction{}, firstVersions: map[string]string{},
+		ctx: ctx, w: w, outs: outs, tx: &transaction{}, firstVersions: map[string]string{}, predecessors: map[string]string{},
+		contents: map[string][]libdnf.File{},
 		arrivals: map[string]libdnf.Arrival{}, restores: map[string]*snapshot{}, stays: map[string]string{},
 	}
 	for _, out := range outs {
@@ -81,7 +88,7 @@ func (Reconciler) PlanBatch(ctx context.Context, w *port.World, outs []*port.Tur
 	if err != nil {
 		return err
 	}
-	if err := b.plan(); err != nil || b.isDeferred() {
+	if err := b.plan(); err != nil || b.isOpen {
 		b.leaveUnresolved()
 		return b.stopLeaf(err)
 	}
@@ -98,7 +105,7 @@ func (b *batch) plan() error {
 			b.originals.entries[left] = nil // an earlier glyph has gone with on_undeclare = "leave"
 		}
 	}
-	if err := b.install(); err != nil || b.isDeferred() {
+	if err := b.install(); err != nil || b.isOpen {
 		return err
 	}
 	for _, t := range b.turns {
@@ -169,9 +176,8 @@ func (b *batch) finish() error {
 	kept := b.keptFiles()
 	for _, name := range b.before.changedNames(b.after) {
 		c := &change{Name: name, From: snapshot{Packages: b.before.packages[name].bare()}, To: b.after.packages[name], restores: b.restores[name]}
-		for _, p := range c.arriving() {
-			c.paths, c.isDowngrade = append(c.paths, b.arrivals[p.NEVRA()].Paths...), c.isDowngrade || b.arrivals[p.NEVRA()].IsDowngrade
-		}
+		c.takeContents(b.contents)
+		c.isDowngrade = slices.ContainsFunc(c.arriving(), func(p libdnf.Package) bool { return b.arrivals[p.NEVRA()].IsDowngrade })
 		b.planDownloads(c, kept)
 		b.tx.Changes = append(b.tx.Changes, c)
 	}
@@ -188,6 +194,7 @@ func (b *batch) finish() error {
 	b.originals.commit(b.outs[len(b.outs)-1])
 	b.describeTransaction()
 	if b.w.Applying {
+		b.noteUnplanned()
 		return nil
 	}
 	b.predict()
@@ -209,7 +216,8 @@ func (b *batch) planDownloads(c *change, kept versions) {
 		isPredicted := !b.view.installed.packages[p.Name].has(p)
 		switch saved := kept.find(p); {
 		case saved != nil:
-			c.From.Packages.find(p).Blob = saved.Blob
+			own := c.From.Packages.find(p)
+			own.Blob, own.WasHidden = saved.Blob, saved.WasHidden
 		case isPredicted || slices.Contains(b.obtainable, p.NEVRA()):
 			b.tx.downloads = append(b.tx.downloads, p)
 		default:

@@ -112,7 +112,8 @@ func (b *batch) takeDependencies(a *answer, names []string, neededBy string) {
 		b.change(name, a.after.packages[name].withReasonsOf(b.after.packages[name]))
 		b.originals.entries[name].HeldBy = neededBy
 	}
-	b.obtainable, b.tx.dead = slices.Concat(b.obtainable, a.Obtainable), a.Dead
+	b.takeDownloads(a)
+	b.takeStreams(a)
 	fresh := *a
 	fresh.Keys = slices.DeleteFunc(slices.Clone(a.Keys), func(k libdnf.Key) bool { return b.after.keys[k.ID] })
 	b.takeKeys(&fresh)

@@ -76,7 +76,7 @@ func (v versions) withReasonsOf(other versions) versions {
 
 // bare returns the packages as rpm's database will list them, without their sources.
 func (v versions) bare() versions {
-	return v.edited(func(p *libdnf.Package) { p.Repository, p.Blob = "", "" })
+	return v.edited(func(p *libdnf.Package) { p.Repository, p.Blob, p.WasHidden = "", "", false })
 }
 
 // named returns the packages that a glyph's name means: all, unless it ends with an architecture.
@@ -121,9 +121,13 @@ func isAutomatic(p libdnf.Package) bool {
 type database struct {
 	packages map[string]versions
 	keys     map[string]bool // by libdnf.Key.ID
+	// streams has the modules that the plan has enabled so far.
+	streams map[string]bool
 }
 
-func (d database) clone() database { return database{maps.Clone(d.packages), maps.Clone(d.keys)} }
+func (d database) clone() database {
+	return database{maps.Clone(d.packages), maps.Clone(d.keys), maps.Clone(d.streams)}
+}
 
 func (d database) set(name string, to versions) {
 	if d.packages[name] = to; len(to) == 0 {
@@ -183,7 +187,7 @@ func look(ctx context.Context, w *port.World) (*view, error) {
 }
 
 func readDatabase(ctx context.Context, w *port.World) (database, error) {
-	d := database{map[string]versions{}, map[string]bool{}}
+	d := database{map[string]versions{}, map[string]bool{}, map[string]bool{}}
 	all, err := rpm.Installed(ctx, w.Host)
 	if err != nil {
 		return d, err

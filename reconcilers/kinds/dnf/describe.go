@@ -54,6 +54,10 @@ func (t *turn) describe(out *port.Turn) {
 	case !t.acts() && len(t.now) > 0:
 		c.Reason = "already installed (version " + t.now.text() + ")"
 	}
+	mayDowngrade := t.args.version != latest || t.undone.Name != ""
+	if c.Effect == "upgrade" && t.tx == nil && c.Op != state.Repair && mayDowngrade {
+		c.Verb = "change"
+	}
 	c.Reason = t.providerText() + c.Reason
 	out.Declare(&Kind, old, t.glyph, c, t.acts())
 	out.Step.After = out.NewRecord(recordOf(t.now), recordOf(t.to), out.NewLayer(t.glyph, t.acts() || (old != nil && old.Changed)))
@@ -141,6 +145,8 @@ func (t *turn) drift() string {
 		return "it was marked as a dependency"
 	case t.undone.Name != "":
 		return "the earlier version comes back"
+	case t.args.version == latest && t.want.Version == "":
+		return "there may be a newer version"
 	case t.args.version == latest:
 		return "there is a newer version"
 	}
@@ -208,7 +214,7 @@ func (b *batch) describeTransaction() {
 			lists[verb] = append(lists[verb], text)
 		}
 	}
-	if len(lists)+len(b.tx.Imports)+len(b.tx.Drops) > 0 && port.Fields(entry.After) == nil {
+	if (len(lists) > 0 || b.tx.changesSettings()) && port.Fields(entry.After) == nil {
 		entry.After = map[string]any{}
 	}
 	for _, verb := range []string{"installs", "upgrades", "downgrades", "removes", "restores"} {
@@ -224,10 +230,12 @@ func (b *batch) describeTransaction() {
 		}
 	}
 	b.describeKeys(entry)
-	entry.Irreversible = b.irreversible
-	for _, message := range b.warnings {
-		out.Warnings = append(out.Warnings, port.Warning{Message: message})
+	b.describeStreams(entry)
+	if out.Deferred != nil {
+		entry.AddNote(out.Deferred.Text())
 	}
+	entry.Irreversible = b.irreversible
+	warn(out, b.warnings)
 	if len(b.tx.results()) > 0 {
 		addNote(b.w, scriptletsNote)
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"golem/internal/lists"
+	"golem/internal/pattern"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/replace"
 	"golem/reconcilers/port"
@@ -45,10 +46,10 @@ func (Reconciler) Capture(ctx context.Context, w *port.World, store port.Store, 
 		if s.From.Files, err = s.store(store); err != nil {
 			return err
 		}
-		if len(s.To) == 0 {
+		if s.From.Dirs = s.dirs; len(s.To) == 0 {
 			s.From.Units = s.units
 		}
-		if err := originals.complete(s.change); err != nil {
+		if err := originals.complete(s); err != nil {
 			return err
 		}
 	}
@@ -73,7 +74,9 @@ func keepPackages(ctx context.Context, w *port.World, store port.Store, tx *tran
 		return host.Wrap(err, "keep a copy of", namesOf(tx.downloads))
 	}
 	for _, p := range tx.downloads {
-		if tx.changeOf(p.Name).From.Packages.find(p).Blob, err = storeFile(store, reply.Files[p.NEVRA()]); err != nil {
+		kept := tx.changeOf(p.Name).From.Packages.find(p)
+		kept.WasHidden = slices.Contains(reply.Excluded, p.NEVRA())
+		if kept.Blob, err = storeFile(store, reply.Files[p.NEVRA()]); err != nil {
 			return host.Wrap(err, "keep a copy of", p.NEVRA())
 		}
 	}
@@ -100,10 +103,14 @@ func namesOf(packages versions) string {
 // Enact implements port.Reconciler.
 func (Reconciler) Enact(ctx context.Context, w *port.World, store port.Store, outs []*port.Turn) (int, error) {
 	last, tx := workOf(outs)
+	if planned := turnOf(outs[0]).tx; planned != nil {
+		warn(outs[0], planned.unplanned)
+	}
 	if tx == nil {
 		return -1, nil
 	}
 	reply, err := tx.execute(ctx, w, port.KeeperFor(store, last.Step, outs...))
+	warn(outs[0], failedTriggers(reply))
 	if err == nil && len(reply.Errors) > 0 {
 		err = scriptletFailure(reply)
 	}
@@ -122,6 +129,23 @@ func (Reconciler) Enact(ctx context.Context, w *port.World, store port.Store, ou
 	return at, err
 }
 
+func warn(out *port.Turn, messages []string) {
+	for _, message := range messages {
+		out.Warnings = append(out.Warnings, port.Warning{Message: message})
+	}
+}
+
+var failedTrigger = pattern.Of(`%\w*trigger\w*\(.*\) scriptlet failed.*`)
+
+// failedTriggers returns a warning for each trigger that has failed. A trigger belongs to another package than the one that
+// sets it off, so the transaction stands.
+func failedTriggers(reply libdnf.Reply) (warnings []string) {
+	for _, line := range failedTrigger().FindAllString(strings.Join(reply.Output, "\n"), -1) {
+		warnings = append(warnings, "rpm went on after a trigger had failed: "+line+".")
+	}
+	return lists.Union(warnings)
+}
+
 func scriptletFailure(reply libdnf.Reply) error {
 	return &libdnf.Failure{Kind: libdnf.Failed, Message: strings.Join(slices.Compact(reply.Errors), "; "), Output: reply.Output}
 }
@@ -135,6 +159,9 @@ func (tx *transaction) execute(ctx context.Context, w *port.World, keep replace.
 	surveys, err := surveyAll(ctx, w, tx)
 	for _, s := range surveys {
 		err = cmp.Or(err, s.backUp(keep))
+	}
+	if err == nil {
+		err = switchStreams(ctx, w, keep, tx.Enables, true)
 	}
 	if err != nil {
 		return reply, err
@@ -158,13 +185,13 @@ func (tx *transaction) execute(ctx context.Context, w *port.World, keep replace.
 			return reply, err
 		}
 	}
-	return reply, tx.dropKeys(ctx, w)
+	return reply, errors.Join(switchStreams(ctx, w, keep, tx.Resets, false), tx.dropKeys(ctx, w))
 }
 
 // run has the driver change the packages and their reasons. Damaged packages get a second transaction, because dnf would
 // take their installation for a downgrade of the other listed version.
 func (tx *transaction) run(ctx context.Context, w *port.World) (all libdnf.Reply, _ error) {
-	r, repair := libdnf.Request{Verb: libdnf.Run, Keys: fingerprintsOf(tx.Imports)}, libdnf.Request{Verb: libdnf.Run}
+	r, repair := libdnf.Request{Verb: libdnf.Run, Keys: tx.Imports}, libdnf.Request{Verb: libdnf.Run}
 	for _, c := range tx.Changes {
 		r.Add, r.Erase = append(r.Add, c.To.without(c.From.Packages)...), append(r.Erase, c.From.Packages.without(c.To).bare()...)
 		repair.Add, repair.Reasons = append(repair.Add, c.again...), append(repair.Reasons, c.again.bare()...)

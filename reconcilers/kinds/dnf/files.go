@@ -3,227 +3,15 @@ package dnf
 import (
 	"context"
 	"errors"
-	"io/fs"
 	"maps"
 	"os"
 	"slices"
 	"strings"
-	"time"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/host/links"
 	"golem/reconcilers/host/replace"
 	"golem/reconcilers/port"
-	"golem/reconcilers/system/libdnf"
-	"golem/reconcilers/system/rpm"
 )
-
-// The names under which rpm leaves the other version of a configuration file.
-const (
-	savedSuffix = ".rpmsave"
-	newSuffix   = ".rpmnew"
-	origSuffix  = ".rpmorig"
-)
-
-// A role says how rpm treats a path in a transaction.
-type role int
-
-const (
-	other  role = iota // rpm overwrites or deletes it
-	config             // rpm keeps edited content, in place or beside it
-	beside             // a configuration file's path with one of the suffixes
-)
-
-// A file is the state of a path before a transaction.
-type file struct {
-	replace.PathNode
-	role role
-	// isShipped is true if the content is that of an installed package.
-	isShipped bool
-	// isReplaced is true for %config without noreplace.
-	isReplaced bool
-	// isDamaged is true for a file other than %config and %ghost that is not as its package shipped it.
-	isDamaged bool
-	isManaged bool
-	// isGhost is true for a path to restore that the installed package lists as %ghost.
-	isGhost bool
-}
-
-func (f file) isEdited() bool { return f.Node.Type == host.File && !f.isShipped }
-
-func isManaged(w *port.World, path string) bool {
-	return w.Owners(path).Any(port.ByGlyph | port.ByArchiveFile)
-}
-
-// A survey has the paths of one change that its package files cannot bring back, as they are before the transaction.
-type survey struct {
-	*change
-	w      *port.World
-	isUndo bool
-	files  map[string]file
-	// digests has the shipped content of the name's installed files.
-	digests map[string]bool
-	units   []unit
-}
-
-// surveyAll surveys each change that moves files, or restores some.
-func surveyAll(ctx context.Context, w *port.World, tx *transaction) (all []*survey, err error) {
-	var names []string
-	for _, c := range tx.Changes {
-		if c.movesFiles() || c.restores != nil {
-			all = append(all, &survey{change: c, w: w, isUndo: tx.isUndo, files: map[string]file{}, digests: map[string]bool{}})
-			if len(c.From.Packages) > 0 {
-				names = append(names, c.Name)
-			}
-		}
-	}
-	var contents []rpm.Content
-	if len(names) > 0 {
-		if contents, err = rpm.Contents(ctx, w.Host, names...); err != nil {
-			return nil, err
-		}
-	}
-	for _, s := range all {
-		own := slices.DeleteFunc(slices.Clone(contents), func(c rpm.Content) bool { return c.Package.Name != s.Name })
-		if err := errors.Join(s.observe(own), s.observeUnits(ctx, own)); err != nil {
-			return nil, err
-		}
-	}
-	return all, nil
-}
-
-func (s *survey) isLeaving(c rpm.Content) bool {
-	return s.leaving().has(libdnf.Package{Name: c.Package.Name, Version: c.Package.EVR(), Arch: c.Package.Arch})
-}
-
-// observe fills s.files from the name's installed contents, the arriving paths, and the state to restore.
-func (s *survey) observe(contents []rpm.Content) error {
-	var errs []error
-	for _, c := range contents {
-		s.digests[c.Digest] = c.Digest != ""
-	}
-	for _, c := range contents {
-		switch {
-		case c.IsGhost && len(s.To) == 0 && !host.Beneath(c.Path, "/run"):
-			errs = append(errs, s.addWithSiblings(c.Path, file{}))
-		case c.IsGhost:
-		case c.IsConfig:
-			errs = append(errs, s.addWithSiblings(c.Path, file{role: config, isReplaced: !c.IsNoReplace}))
-		case s.isLeaving(c) && c.Digest != "":
-			errs = append(errs, s.addIfDamaged(c))
-		}
-	}
-	isGhost := func(path string) bool {
-		return slices.ContainsFunc(contents, func(c rpm.Content) bool { return c.IsGhost && c.Path == path })
-	}
-	for _, path := range s.paths {
-		if isGhost(path) {
-			continue // a program writes it, and an upgrade leaves it alone
-		}
-		f := file{}
-		if host.Beneath(path, "/etc") { // the repository's metadata does not say which files are %config
-			f.role = config
-		}
-		errs = append(errs, s.addWithSiblings(path, f))
-	}
-	if s.restores != nil {
-		for _, f := range s.restores.Files {
-			errs = append(errs, s.add(f.Path, file{role: roleBySuffix(f.Path), isGhost: isGhost(f.Path)}))
-		}
-	}
-	return errors.Join(errs...)
-}
-
-func roleBySuffix(path string) role {
-	if slices.ContainsFunc([]string{savedSuffix, newSuffix, origSuffix}, func(suffix string) bool { return strings.HasSuffix(path, suffix) }) {
-		return beside
-	}
-	return other
-}
-
-// addWithSiblings adds a path. For a configuration file, it also adds the names that rpm may write, and the directories above.
-func (s *survey) addWithSiblings(path string, f file) error {
-	errs := []error{s.add(path, f)}
-	if f.role != config {
-		return errs[0]
-	}
-	for _, suffix := range []string{savedSuffix, newSuffix, origSuffix} {
-		errs = append(errs, s.add(path+suffix, file{role: beside}))
-	}
-	for _, dir := range host.Ancestors(path) {
-		if !host.Protected[dir] {
-			errs = append(errs, s.add(dir, file{}))
-		}
-	}
-	return errors.Join(errs...)
-}
-
-// addIfDamaged adds a file that is missing or edited. Like rpm --verify's quick form, it trusts an unchanged size and time.
-func (s *survey) addIfDamaged(c rpm.Content) error {
-	real, err := s.realPath(c.Path)
-	if real == "" {
-		return err
-	}
-	n, err := s.w.Look(real)
-	if err != nil {
-		return s.unlessForbidden(err)
-	}
-	if n.Type == host.File && n.Size == c.Size && n.Mtime/int64(time.Second) == c.Mtime {
-		return nil
-	}
-	if err := s.add(real, file{isDamaged: true}); err != nil {
-		return err
-	}
-	if s.files[real].Node.Hash == c.Digest {
-		delete(s.files, real)
-	}
-	return nil
-}
-
-// realPath returns "" for a path behind a link that golem does not follow, or that the user of a plan cannot see.
-func (s *survey) realPath(path string) (string, error) {
-	at, err := s.w.Resolve(path, false)
-	if errors.As(err, new(*links.RefusedError)) {
-		return "", nil
-	}
-	if err != nil {
-		return "", s.unlessForbidden(err)
-	}
-	return at.Real, nil
-}
-
-func (s *survey) unlessForbidden(err error) error {
-	if errors.Is(err, fs.ErrPermission) && !s.w.Applying && s.w.Host.UID != 0 {
-		return nil
-	}
-	return err
-}
-
-// add observes a path, unless the survey has it already. A plan sees the earlier changes of its run.
-func (s *survey) add(path string, f file) (err error) {
-	if f.Path, err = s.realPath(path); f.Path == "" {
-		return err
-	}
-	if _, isKnown := s.files[f.Path]; isKnown {
-		return nil
-	}
-	var isPlanned bool
-	if f.Node, isPlanned = s.w.Planned(f.Path); !isPlanned {
-		keep := int64(host.InlineSize)
-		if f.isManaged = isManaged(s.w, f.Path); f.role == config || f.isManaged {
-			keep = host.MaxEditSize // such a file may have to be written again
-		}
-		if f.Node, err = s.w.Host.Observe(s.w.Dirs, f.Path, keep); err != nil {
-			return s.unlessForbidden(err)
-		}
-	}
-	// An undo restores the state before its step, whatever the later steps have recorded.
-	f.isManaged = !s.isUndo && (f.isManaged || (isPlanned && s.w.Needed(f.Path)))
-	if f.isShipped = s.digests[f.Node.Hash]; f.Node.Type != host.Special {
-		s.files[f.Path] = f
-	}
-	return nil
-}
 
 func (s *survey) sorted() (all []file) {
 	for _, path := range slices.Sorted(maps.Keys(s.files)) {
@@ -372,7 +160,29 @@ func (s *survey) correct(ctx context.Context, keep replace.Keeper) (changesConfi
 	if err := s.w.PutFiles(ctx, keep, files, isSurveyed); err != nil {
 		return false, err
 	}
-	return changesConfig, s.removeEmptied(emptied)
+	return changesConfig, errors.Join(s.removeEmptied(emptied), s.restoreDirs(ctx, keep))
+}
+
+// restoreDirs gives the host's directories their owner and mode back, once their package is gone.
+func (s *survey) restoreDirs(ctx context.Context, keep replace.Keeper) error {
+	if s.restores == nil || len(s.To) > 0 {
+		return nil
+	}
+	b := replace.NewBatch(s.w.Host, s.w.Blobs, keep, len(s.restores.Dirs))
+	defer b.Close()
+	for _, dir := range s.restores.Dirs {
+		n, err := s.w.Lstat(dir.Path)
+		isManagedSince := !s.isUndo && isManaged(s.w, dir.Path)
+		if err == nil && n.Type == host.Dir && !isManagedSince {
+			err = b.Put(ctx, dir.Path, replace.TempNameOf(dir.Path), func(r *replace.Replacement) {
+				r.To.Mode, r.To.UID, r.To.GID = dir.Node.Mode, dir.Node.UID, dir.Node.GID
+			})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // removeEmptied removes the package's directories that rpm had to leave for a copy of a configuration file.

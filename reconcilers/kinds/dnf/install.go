@@ -3,6 +3,7 @@ package dnf
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"golem/internal/phrases"
@@ -26,14 +27,10 @@ func (b *batch) install() error {
 	if slices.ContainsFunc(request.Wants, func(want libdnf.Want) bool { return want.Version != "" }) {
 		request.Kept = b.keptFiles()
 	}
-	if b.deferTo(b.changesChoice) {
+	if b.leaveOpen(changesChoice) {
 		return nil
 	}
-	s := solverOf(b.w)
-	if b.wasDeferred() {
-		s.forget()
-	}
-	answer, err := s.ask(b.ctx, b.w, b.before, request)
+	answer, err := solverOf(b.w).ask(b.ctx, b.w, b.before, request)
 	if failure, ok := errors.AsType[*libdnf.Failure](err); ok {
 		return b.explain(failure)
 	}
@@ -42,51 +39,18 @@ func (b *batch) install() error {
 	}
 	b.take(answer, request.Kept)
 	b.takeKeys(answer)
+	b.takeStreams(answer)
 	return b.refuseUnasked()
-}
-
-func (b *batch) isDeferred() bool { return b.outs[0].Deferred != nil }
-
-func (b *batch) wasDeferred() bool {
-	return slices.ContainsFunc(b.turns, func(t *turn) bool { return t.PlannedDeferral() != nil })
-}
-
-// deferTo leaves the transaction to the run if an earlier change of the plan is of the given sort. It reports whether it did.
-func (b *batch) deferTo(matters func(earlier *port.Turn) bool) bool {
-	from := func(earlier *port.Turn) bool { return !slices.Contains(b.outs, earlier) && matters(earlier) }
-	if b.w.Applying || !slices.ContainsFunc(b.w.Earlier, from) {
-		return false
-	}
-	for i, out := range b.outs {
-		_ = b.w.Defer(out, port.Unknown{Subject: "version", From: from}) // the error is Unknown.Err
-		b.turns[i].describe(out)
-	}
-	addNote(b.w, "dnf resolves some packages only during the run. It then imports the keys that their repositories name, if it needs them.")
-	return true
-}
-
-// changesChoice reports whether a change alters dnf's answer in a way that the solver cannot preview.
-func (b *batch) changesChoice(earlier *port.Turn) bool {
-	configures := func(p string) bool { return host.Beneath(p, "/etc/dnf") || host.Beneath(p, libdnf.RepositoryDir) }
-	switch t, isOwn := earlier.Work.(*turn); {
-	case isOwn && t.tx != nil:
-		return slices.ContainsFunc(t.tx.Changes, func(c *change) bool { return slices.ContainsFunc(c.paths, configures) })
-	case isOwn:
-		return earlier.Deferred != nil
-	case earlier.Sort == port.PathSort:
-		return host.Beneath(earlier.Resource, "/etc/dnf") || (configures(earlier.Resource) && earlier.Deferred != nil)
-	}
-	return slices.ContainsFunc(earlier.Touches, configures)
 }
 
 // explain returns dnf's failure at the glyph that caused it. It returns nil if an earlier change of the run may end the failure.
 func (b *batch) explain(failure *libdnf.Failure) error {
 	mayMend := func(earlier *port.Turn) bool {
 		mayServe := (earlier.RunsPrograms && earlier.Sort != Sort) || earlier.Sort == port.ArchiveSort || host.Beneath(earlier.Resource, "/etc/pki")
-		return earlier.Sort == "command" || (len(failure.Dead) > 0 && mayServe)
+		return len(failure.Dead) > 0 && mayServe
 	}
 	at := slices.IndexFunc(b.turns, func(t *turn) bool { return t.want != nil && (failure.Want == "" || t.want.Name == failure.Want) })
-	if at = max(at, 0); failure.IsMissing() && b.deferTo(mayMend) {
+	if at = max(at, 0); failure.IsMissing() && b.leaveOpen(mayMend) {
 		b.outs[at].Warnings = append(b.outs[at].Warnings, port.Warning{Message: port.Sentence(failure) + " Unless a step above changes that, the leaf fails."})
 		return nil
 	}
@@ -116,7 +80,7 @@ func (b *batch) take(a *answer, kept versions) {
 			if stays := now.find(*p); stays != nil {
 				*p = *stays
 			} else if saved := kept.find(*p); saved != nil && p.Repository == "" {
-				p.Blob = saved.Blob
+				p.Blob, p.WasHidden = saved.Blob, saved.WasHidden
 			}
 		})
 		b.after.set(name, to)
@@ -127,9 +91,17 @@ func (b *batch) take(a *answer, kept versions) {
 			t.name = a.Chosen[t.want.Name]
 		}
 	}
-	b.obtainable, b.tx.dead = a.Obtainable, a.Dead
+	b.takeDownloads(a)
 	if len(a.Dead) > 0 {
 		b.warnings = append(b.warnings, "dnf has resolved this without all repositories: "+libdnf.DeadText(a.Dead)+". "+port.Sentence(errors.New(libdnf.DeadHint(a.Dead))))
+	}
+}
+
+// takeDownloads notes what dnf has learned from the packages' files.
+func (b *batch) takeDownloads(a *answer) {
+	b.obtainable, b.tx.dead = slices.Concat(b.obtainable, a.Obtainable), a.Dead
+	if maps.Copy(b.contents, a.Contents); a.Unfetched != "" {
+		b.warnings = append(b.warnings, port.Sentence(a.downloadFailure())+" The plan may not name all files that they replace.")
 	}
 }
 
@@ -137,7 +109,7 @@ func (b *batch) take(a *answer, kept versions) {
 func (b *batch) earlierState(name string, to versions) *snapshot {
 	saved := slices.Clone(b.undone)
 	if o := b.originals.entries[name]; o != nil && o.isChanged() {
-		saved = append(saved, &snapshot{o.Found.Packages, o.Found.Files, o.Found.Units})
+		saved = append(saved, new(o.Found))
 	}
 	for _, s := range saved {
 		if s.Packages.same(to) && (len(to) > 0 || s == saved[len(saved)-1]) {
@@ -159,7 +131,11 @@ func (b *batch) takeKeys(a *answer) {
 		}
 	}
 	for _, url := range a.UnreadKeys {
-		b.warnings = append(b.warnings, "The signing key "+url+" cannot be read. Unless rpm has it already, the installation fails.")
+		unless := "rpm has it already"
+		if b.markDeferred(keySubject, mayProvide(url)) {
+			unless = "a step above provides it or " + unless
+		}
+		b.warnings = append(b.warnings, "The signing key "+url+" cannot be read. Unless "+unless+", the installation fails.")
 	}
 }
 

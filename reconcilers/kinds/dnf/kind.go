@@ -6,11 +6,13 @@
 //   - turn.go compares one glyph with rpm's database (database.go). Neither starts dnf.
 //   - batch.go plans one transaction (transaction.go) for adjacent glyphs. install.go asks dnf's solver, through solver.go,
 //     and refuses what no glyph asks for. restore.go and wishes.go bring the packages without a glyph back to their originals.
-//   - comeback.go installs the dependencies that a removed package has lost since.
+//   - deferred.go leaves a transaction to the run if an earlier change may alter it.
+//   - comeback.go installs the dependencies that a removed package has lost since. renames.go follows a package to its successors.
+//   - streams.go enables and resets module streams.
 //   - sweep.go restores a package that had to stay, once the package in its way is gone.
 //   - describe.go writes the plan's entries.
-//   - enact.go keeps the old package files, runs the transaction, and compares the database with it. files.go and units.go
-//     save and restore what rpm does not.
+//   - enact.go keeps the old package files, runs the transaction, and compares the database with it. survey.go,
+//     files.go and units.go save and restore what rpm does not.
 //   - undo.go runs the inverse transaction, from any state that a transaction has left.
 package dnf
 

@@ -59,11 +59,12 @@ func (r Reconciler) Locate(ctx context.Context, w *port.World, glyphs []*scrolls
 
 // findNewest asks dnf once about all installed packages that follow the newest version. Without an answer, only their leaves stop.
 func findNewest(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph) ([]port.Mistake, error) {
+	s := solverOf(w)
+	s.newest, s.following = map[string]string{}, map[string]string{}
 	v, err := look(ctx, w)
 	if err != nil || w.RollsBack {
 		return nil, err
 	}
-	request, names := libdnf.Request{Verb: libdnf.Newest}, map[string]string{}
 	var following []*scrolls.Glyph
 	for _, g := range glyphs {
 		args := argumentsOf(g.Attrs)
@@ -75,15 +76,13 @@ func findNewest(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph) ([]
 			return nil, err
 		}
 		if name != "" {
-			following, names[args.name] = append(following, g), name
-			request.Wants = append(request.Wants, libdnf.Want{Name: name})
+			following, s.following[args.name] = append(following, g), name
 		}
 	}
-	s := solverOf(w)
-	if s.newest = map[string]string{}; len(following) == 0 {
+	if len(following) == 0 {
 		return nil, nil
 	}
-	answer, err := s.ask(ctx, w, v.installed, request)
+	answer, err := s.askNewest(ctx, w, v.installed)
 	if err == nil && len(answer.Dead) > 0 && !slices.ContainsFunc(w.Glyphs, declaresRepository) {
 		err = phrases.WithHint("look for a newer version: "+libdnf.DeadText(answer.Dead), libdnf.DeadHint(answer.Dead))
 	}
@@ -97,7 +96,7 @@ func findNewest(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph) ([]
 	if len(answer.Dead) > 0 { // this run may fix the repository
 		addNote(w, "A newer \"latest\" version may be missing: "+libdnf.DeadText(answer.Dead)+".")
 	}
-	for resource, name := range names {
+	for resource, name := range s.following {
 		s.newest[resource] = answer.Newest[name]
 	}
 	return nil, nil

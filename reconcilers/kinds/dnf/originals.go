@@ -16,14 +16,15 @@ import (
 	"golem/reconcilers/system/rpm"
 )
 
-// An original is the ledger's entry for a package that a glyph means or that golem has changed, or for a key that it imported.
+// An original is the ledger's entry for a package that a glyph means or that golem has changed, for a key that it imported,
+// or for a module stream that it enabled.
 type original struct {
 	Found snapshot `json:"found"`
 	// Left is the result of golem's last change.
 	Left versions `json:"left,omitempty"`
 	// By has the resources of the glyphs that mean the package. Without any, golem restores Found as soon as it can.
 	By []string `json:"by,omitempty"`
-	// HeldBy names the package that has kept golem from restoring Found, if there is one.
+	// HeldBy names the package that has kept golem from restoring Found, if there is one. For a lock, it is a settingsMark.
 	HeldBy string `json:"held_by,omitempty"`
 	// CameWith names the packages from before golem whose repair has installed this one. Their removal by hand may have taken it along.
 	CameWith []string `json:"came_with,omitempty"`
@@ -34,6 +35,7 @@ type original struct {
 	// Repository is the source of Left, if golem installed that.
 	Repository string      `json:"repository,omitempty"`
 	Key        *libdnf.Key `json:"key,omitempty"`
+	Stream     *stream     `json:"stream,omitempty"`
 }
 
 // isChanged reports whether golem has left other versions than it found.
@@ -85,7 +87,8 @@ func readOriginals(w *port.World) (*originals, error) {
 // packages returns the names of the entries for packages, sorted.
 func (all *originals) packages() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(all.entries)), func(name string) bool {
-		return all.entries[name] == nil || all.entries[name].Key != nil
+		o := all.entries[name]
+		return o == nil || o.Key != nil || o.Stream != nil
 	})
 }
 
@@ -203,25 +206,29 @@ func (all *originals) dropRestored() {
 
 // complete adds the files that Capture has saved for a change. It leaves out the paths that a glyph manages, because that
 // glyph has their originals.
-func (all *originals) complete(c *change) error {
+func (all *originals) complete(c *survey) error {
 	o, err := all.get(c.Name)
 	if o == nil || !o.isChanged() {
 		return err
 	}
 	o.Found.Packages = o.Found.Packages.edited(func(p *libdnf.Package) {
 		if saved := c.From.Packages.find(*p); saved != nil && p.Blob == "" {
-			p.Blob = saved.Blob
+			p.Blob, p.WasHidden = saved.Blob, saved.WasHidden
 		}
 	})
 	leavesOriginal := c.From.Packages.same(o.Found.Packages) && o.Found.Files == nil
 	if leavesOriginal || (len(c.From.Units) > 0 && !o.isNew()) {
 		o.Found.Units = c.From.Units
 	}
+	if leavesOriginal && o.Found.Dirs == nil {
+		o.Found.Dirs = c.From.Dirs
+	}
 	// While the package is removed, a missing path says nothing about the original.
 	isRemoved := len(o.Found.Packages) > 0 && len(c.From.Packages) == 0
 	for _, f := range c.From.Files {
 		isListed := slices.ContainsFunc(o.Found.Files, func(had replace.PathNode) bool { return had.Path == f.Path })
-		isNewPath := !isRemoved && f.Node.Type == host.Absent && host.Beneath(f.Path, "/etc")
+		isNewConfiguration := f.Node.Type == host.Absent && host.Beneath(f.Path, "/etc")
+		isNewPath := !isRemoved && (isNewConfiguration || slices.Contains(c.taken, f.Path))
 		isMissingFromOriginal := !isListed && (leavesOriginal || isNewPath)
 		if isMissingFromOriginal && (f.Node.Type == host.Dir || !isManaged(all.w, f.Path)) {
 			o.Found.Files = append(o.Found.Files, f)

@@ -21,8 +21,13 @@ func (b *batch) restore(changed []string) error {
 	if err != nil {
 		return err
 	}
+	waiting, err := b.followRenames(meant)
+	if err != nil {
+		return err
+	}
+	leftAlone := slices.Concat(changed, meant, waiting)
 	for _, name := range b.originals.packages() {
-		if len(b.originals.entries[name].By) == 0 && !slices.Contains(changed, name) && !slices.Contains(meant, name) {
+		if len(b.originals.entries[name].By) == 0 && !slices.Contains(leftAlone, name) {
 			b.wishOriginal(ws, name)
 		}
 	}
@@ -50,8 +55,13 @@ func (b *batch) restore(changed []string) error {
 		b.keepAsDependency(name, why)
 		b.originals.entries[name].HeldBy = cmp.Or(why.neededBy, why.rival)
 		b.originals.entries[name].Successor = why.successor
+		if why.isExcluded {
+			b.stays[name] += ", and golem tries again once that changes"
+			b.originals.entries[name].HeldBy = settingsMark(b.w)
+		}
 	}
 	b.dropKeys()
+	b.resetStreams()
 	return nil
 }
 
@@ -133,8 +143,12 @@ func (b *batch) settle(ws *wishes, declared map[string]arguments, later []libdnf
 		if err != nil {
 			return err
 		}
-		b.obtainable, b.tx.dead = slices.Concat(b.obtainable, answer.Obtainable), answer.Dead
-		ws.settle(answer.Reply, holds)
+		b.takeDownloads(answer)
+		relations := answer.Reply
+		if b.deferRestore(request, answer) || b.expectsNoLock() {
+			relations.Excluded = nil // the plan shows the larger change, since an earlier step may lift the lock
+		}
+		ws.settle(relations, holds)
 		dependant := ws.dependantAmong(declared, wished)
 		if dependant == "" {
 			return nil
@@ -165,7 +179,9 @@ func (b *batch) refuseNeeded(ws *wishes) error {
 			continue
 		}
 		hint := "remove the glyph, or the package's name from /etc/dnf/protected.d"
-		if why.successor != "" {
+		if why.isExcluded {
+			hint = "remove the glyph, or the package's name from exclude in /etc/dnf/dnf.conf"
+		} else if why.successor != "" {
 			hint = "move this glyph below the one that installs " + why.successor
 		} else if why.neededBy != "" {
 			hint = fmt.Sprintf("if that is to go too, declare dnf %q { ensure = \"absent\" }", why.neededBy)
@@ -181,7 +197,7 @@ func (b *batch) change(name string, to versions) {
 	now := b.after.packages[name]
 	to = to.edited(func(p *libdnf.Package) {
 		if stays := now.find(*p); stays != nil {
-			p.Repository, p.Blob = stays.Repository, stays.Blob
+			p.Repository, p.Blob, p.WasHidden = stays.Repository, stays.Blob, stays.WasHidden
 		}
 	})
 	b.originals.record(name, now, to)
@@ -225,6 +241,8 @@ func (b *batch) remarkOn(t *turn) string {
 		return "stays removed for now: " + why
 	case why != "":
 		return "stays for now: " + why
+	case len(t.to) == 0 && b.predecessors[t.name] != "":
+		return "it has replaced " + b.predecessors[t.name] + ", which golem installed"
 	case len(t.to) == 0 && len(t.now) > 0:
 		return "golem installed it"
 	case !t.to.same(t.now) && first != "" && first != t.to.text():

@@ -3,6 +3,7 @@ package dnf
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"maps"
@@ -10,18 +11,23 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/pattern"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/replace"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/libdnf"
 )
 
-// A solver asks dnf for a whole run. It remembers each answer, so an apply that finds the packages and repositories that
-// its plan predicted runs the plan's own transaction, and asks nothing again.
+// A solver asks dnf for a whole run. It remembers each answer, so an apply that finds the packages, repositories and settings
+// that its plan predicted runs the plan's own transaction, and asks nothing again.
 type solver struct {
 	// declared has the resources of the run's glyphs, and newest the newer version for each that follows "latest".
 	declared []string
 	newest   map[string]string
+	// following has the installed package of each resource that follows "latest".
+	following map[string]string
+	// caughtUp is the last change after which the solver has dropped its answers.
+	caughtUp *port.Turn
 	// shownKeys has the fingerprints that the plan has named.
 	shownKeys map[string]bool
 
@@ -44,10 +50,27 @@ func solverOf(w *port.World) *solver {
 	})
 }
 
-// forget makes the next question read the repositories again.
-func (s *solver) forget() {
-	clear(s.answers)
-	clear(s.dead)
+// downloadFailure returns Unfetched as an error.
+func (a *answer) downloadFailure() error {
+	return &libdnf.Failure{Kind: libdnf.NoDownload, Message: a.Unfetched}
+}
+
+// catchUp makes the next question read the repositories again, once the changes that a turn has waited for are applied.
+func (s *solver) catchUp(d *port.Deferral) {
+	if last := d.After[len(d.After)-1]; last != s.caughtUp {
+		s.caughtUp = last
+		clear(s.answers)
+		clear(s.dead)
+	}
+}
+
+// askNewest asks about all installed packages that follow the newest version.
+func (s *solver) askNewest(ctx context.Context, w *port.World, installed database) (*answer, error) {
+	request := libdnf.Request{Verb: libdnf.Newest}
+	for _, name := range slices.Sorted(maps.Values(s.following)) {
+		request.Wants = append(request.Wants, libdnf.Want{Name: name})
+	}
+	return s.ask(ctx, w, installed, request)
 }
 
 // ask answers a request as if the packages in base were installed, and the files planned so far were written.
@@ -60,7 +83,7 @@ func (s *solver) ask(ctx context.Context, w *port.World, base database, r libdnf
 	if err != nil {
 		return nil, err
 	}
-	question := port.HashText(string(host.Encode([]any{r, r.Kept, base.without(database{}).nevras(), files.sum})))
+	question := port.HashText(string(host.Encode([]any{r, r.Kept, base.without(database{}).nevras(), files.sum, settingsMark(w)})))
 	if known := s.answers[question]; known != nil {
 		return known, nil
 	}
@@ -71,6 +94,9 @@ func (s *solver) ask(ctx context.Context, w *port.World, base database, r libdnf
 	r.SkipsWait = s.wasLocked
 	a := &answer{}
 	a.Reply, err = libdnf.Call(ctx, w, r, "asking dnf")
+	if err == nil && a.Unfetched != "" && w.Applying {
+		err = a.downloadFailure()
+	}
 	failure, ok := errors.AsType[*libdnf.Failure](err)
 	s.wasLocked = ok && failure.Kind == libdnf.Locked
 	isMissingInPlan := ok && failure.IsMissing() && !w.Applying
@@ -89,8 +115,33 @@ func (s *solver) ask(ctx context.Context, w *port.World, base database, r libdnf
 	for _, p := range a.Add {
 		a.after.set(p.Name, a.after.packages[p.Name].with(p.Package))
 	}
-	s.answers[question] = a
+	if a.Unfetched == "" { // otherwise the apply must read the packages
+		s.answers[question] = a
+	}
 	return a, nil
+}
+
+// settingsMark returns a text that differs after each change of dnf's settings, and that is no package's name.
+func settingsMark(w *port.World) string {
+	return "settings:" + port.HashText(strings.Join(stampSettings(w, libdnf.SettingsDir), "\n"))
+}
+
+// stampSettings returns the size and the time of each file below a directory. It skips what dnf could not read either.
+func stampSettings(w *port.World, dir string) (stamps []string) {
+	at, err := w.Resolve(dir, true)
+	if err != nil {
+		return nil
+	}
+	names, _ := w.Host.ReadDir(at.Real)
+	for _, name := range slices.Sorted(slices.Values(names)) {
+		file := path.Join(at.Real, name)
+		if n, err := w.Lstat(file); err == nil && n.Type == host.Dir {
+			stamps = append(stamps, stampSettings(w, file)...)
+		} else {
+			stamps = append(stamps, fmt.Sprint(file, " ", n.Size, n.Mtime))
+		}
+	}
+	return stamps
 }
 
 // repositoryFiles are the host's files in libdnf.RepositoryDir, after the changes planned so far.
@@ -124,8 +175,9 @@ func readRepositoryFiles(w *port.World) (files repositoryFiles, err error) {
 	}
 	maps.DeleteFunc(texts, func(_, text string) bool { return text == "" })
 	all := string(host.Encode(texts))
+	isNamed := localFilesIn(texts)
 	for _, file := range changing {
-		if w.Overlay[file].Type == host.File && strings.Contains(all, "file://"+file) {
+		if w.Overlay[file].Type == host.File && isNamed(file) {
 			if texts[file], err = plannedText(w, file); err != nil {
 				return files, err
 			}
@@ -137,6 +189,24 @@ func readRepositoryFiles(w *port.World) (files repositoryFiles, err error) {
 		files.planned = texts
 	}
 	return files, nil
+}
+
+var (
+	localURL = pattern.Of(`file:/*(/[^\s,]*)`)
+	variable = pattern.Of(`\$(\w+|\{[^}]*\})`)
+)
+
+// localFilesIn returns the test for the paths that repository files name in a URL. A variable like $releasever stands for any text.
+func localFilesIn(texts map[string]string) func(file string) bool {
+	var globs []string
+	for _, text := range texts {
+		for _, url := range localURL().FindAllStringSubmatch(text, -1) {
+			globs = append(globs, variable().ReplaceAllString(url[1], "*"))
+		}
+	}
+	return func(file string) bool {
+		return slices.ContainsFunc(globs, func(glob string) bool { matches, _ := path.Match(glob, file); return matches })
+	}
 }
 
 // plannedText returns a file's content after the changes planned so far; "" if it is missing or out of the user's reach.

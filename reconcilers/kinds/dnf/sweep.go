@@ -13,7 +13,7 @@ import (
 )
 
 // Sweep is a part of the port.ResourceType. A removal takes its dependencies along by itself. So Sweep asks dnf only if a package
-// had to stay for another one, which is gone now or never came.
+// had to stay for another one, which is gone now or never came, or for dnf's settings, which have changed.
 func (Reconciler) Sweep(ctx context.Context, w *port.World) ([]*port.Turn, error) {
 	all, err := readOriginals(w)
 	if err != nil {
@@ -27,7 +27,11 @@ func (Reconciler) Sweep(ctx context.Context, w *port.World) ([]*port.Turn, error
 	if err != nil {
 		return nil, err
 	}
-	freed := slices.DeleteFunc(held, func(name string) bool { return len(b.before.packages[all.entries[name].HeldBy]) > 0 })
+	settings := settingsMark(w)
+	freed := slices.DeleteFunc(held, func(name string) bool {
+		by := all.entries[name].HeldBy
+		return (by == settings && !b.expectsNoLock()) || len(b.before.packages[by]) > 0
+	})
 	if len(freed) == 0 || len(b.view.unresolved) > 0 {
 		return nil, nil
 	}
@@ -48,7 +52,9 @@ func (Reconciler) Sweep(ctx context.Context, w *port.World) ([]*port.Turn, error
 	var outs []*port.Turn
 	for _, name := range names {
 		if w.Record(Sort, name) == nil && w.Declares(Sort, name) == nil { // the step would delete a glyph's record
-			outs = append(outs, sweepTurn(name, b.before.packages[name], b.after.packages[name]))
+			out := sweepTurn(name, b.before.packages[name], b.after.packages[name])
+			turnOf(out).awaitsUnlock = all.entries[name] != nil && all.entries[name].HeldBy == settings
+			outs = append(outs, out)
 		}
 	}
 	return outs, nil
@@ -71,6 +77,9 @@ func (Reconciler) TellByProduct(out *port.Turn) *port.ByProduct {
 	told := &port.ByProduct{Title: dependenciesTitle, Name: string(t.glyph.Key), Op: state.Remove}
 	if len(t.to) > 0 {
 		told.Op, told.Why = state.Replace, "version "+t.to.text()+", the original, comes back"
+	}
+	if t.awaitsUnlock {
+		told.Why = port.JoinReasons(told.Why, "only if its lock is gone by then")
 	}
 	return told
 }

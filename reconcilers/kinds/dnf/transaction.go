@@ -17,6 +17,8 @@ type snapshot struct {
 	// Packages have a Blob if they are to go, and golem could get their files.
 	Packages versions           `json:"packages,omitempty"`
 	Files    []replace.PathNode `json:"files,omitempty"`
+	// Dirs has the directories that the host had before a first installation, and to which rpm gives the package's owner and mode.
+	Dirs []replace.PathNode `json:"dirs,omitempty"`
 	// Units is set only for a package that is removed.
 	Units []unit `json:"units,omitempty"`
 }
@@ -28,8 +30,8 @@ type change struct {
 	From snapshot `json:"from"`
 	To   versions `json:"to,omitempty"`
 
-	// paths are those of the arriving packages; see libdnf.Arrival.
-	paths []string
+	// contents has the paths of the arriving packages.
+	contents []libdnf.File
 	// restores is set if To is an earlier state, whose files and units come back, too.
 	restores *snapshot
 	// again lists the packages that stay, but whose files an interrupted transaction has damaged.
@@ -40,6 +42,13 @@ type change struct {
 func (c *change) arriving() versions { return c.To.without(c.From.Packages).with(c.again...) }
 
 func (c *change) leaving() versions { return c.From.Packages.without(c.To).with(c.again...) }
+
+// takeContents sets c.contents from the paths of each NEVRA.
+func (c *change) takeContents(all map[string][]libdnf.File) {
+	for _, p := range c.arriving() {
+		c.contents = append(c.contents, all[p.NEVRA()]...)
+	}
+}
 
 // movesFiles reports whether rpm has work to do, and not only dnf's history.
 func (c *change) movesFiles() bool { return len(c.arriving())+len(c.leaving()) > 0 }
@@ -52,14 +61,24 @@ type transaction struct {
 	// Imports are the keys that dnf may import, and Drops those that golem removes.
 	Imports []libdnf.Key `json:"imports,omitempty"`
 	Drops   []libdnf.Key `json:"drops,omitempty"`
+	// Enables are the module streams that golem enables before dnf runs, and Resets those that it resets afterwards.
+	Enables []stream `json:"enables,omitempty"`
+	Resets  []stream `json:"resets,omitempty"`
 
 	// downloads are the leaving packages whose files Capture fetches.
 	downloads versions
 	dead      []string
 	isUndo    bool
+	// unplanned has the warnings that a deferred plan could not show.
+	unplanned []string
 }
 
-func (tx *transaction) isEmpty() bool { return len(tx.Changes)+len(tx.Imports)+len(tx.Drops) == 0 }
+func (tx *transaction) isEmpty() bool { return len(tx.Changes) == 0 && !tx.changesSettings() }
+
+// changesSettings reports whether the transaction changes a key or a module stream.
+func (tx *transaction) changesSettings() bool {
+	return len(tx.Imports)+len(tx.Drops)+len(tx.Enables)+len(tx.Resets) > 0
+}
 
 func (tx *transaction) changeOf(name string) *change {
 	if at := slices.IndexFunc(tx.Changes, func(c *change) bool { return c.Name == name }); at >= 0 {
@@ -96,7 +115,7 @@ func (tx *transaction) Among(others []any) bool {
 
 // Print implements port.Fingerprinter.
 func (tx *transaction) Print() string {
-	return strings.Join(slices.Concat(tx.results(), fingerprintsOf(tx.Imports)), "\n")
+	return strings.Join(slices.Concat(tx.results(), fingerprintsOf(tx.Imports), streamNames(tx.Enables)), "\n")
 }
 
 func fingerprintsOf(keys []libdnf.Key) (all []string) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -65,6 +66,8 @@ type turn struct {
 	undone change
 	// remark explains the result of a removal from the scroll.
 	remark string
+	// awaitsUnlock is true for a cleanup that the plan expects, because an earlier step may lift the package's lock.
+	awaitsUnlock bool
 	// tx is shared by the turns of a batch. The last turn's step carries it, because that step is undone first.
 	tx     *transaction
 	isLast bool
@@ -99,7 +102,31 @@ func (Reconciler) Turn(ctx context.Context, w *port.World, r port.Request) (*por
 	if !t.isDropped() && out.Unobserved(&Kind, out.OnlyLayer(), t.glyph) {
 		return out, nil
 	}
+	if d := r.PlannedDeferral(); d != nil {
+		solverOf(w).catchUp(d)
+		if err := t.updateNewest(ctx, w, v); err != nil {
+			return nil, err
+		}
+	}
 	return out, t.compare(w, v, out)
+}
+
+// followsNewest reports whether the glyph's version is "latest", and its package was installed before the run.
+func (t *turn) followsNewest(w *port.World) bool {
+	return t.isPresent() && solverOf(w).following[t.Resource] != ""
+}
+
+// updateNewest asks for the newest version again. The solver starts dnf only if the repositories or the packages have changed.
+func (t *turn) updateNewest(ctx context.Context, w *port.World, v *view) error {
+	if !t.followsNewest(w) {
+		return nil
+	}
+	s := solverOf(w)
+	a, err := s.askNewest(ctx, w, v.installed)
+	if err == nil {
+		s.newest[t.Resource] = a.Newest[s.following[t.Resource]]
+	}
+	return err
 }
 
 // compare plans t from the packages that the plan has predicted so far.
@@ -176,14 +203,29 @@ func (t *turn) earlierVersion(w *port.World, name string) (string, error) {
 	return "", err
 }
 
-// Prepare implements port.Reconciler. It plans t again, because earlier transactions of the plan may change its package.
+// Prepare implements port.Reconciler. It plans t again, because earlier changes of the plan may change its package, or the newest version.
 func (Reconciler) Prepare(ctx context.Context, w *port.World, out *port.Turn) error {
-	if w.Applying || out.Step == nil || out.ByProduct() {
+	if w.Applying || out.ByProduct() {
+		return nil
+	}
+	t := turnOf(out)
+	follows := t.followsNewest(w) && !t.NoObserve && len(w.Earlier) > 0
+	if out.Step == nil && !follows {
 		return nil
 	}
 	v, err := look(ctx, w)
 	if err != nil {
 		return err
 	}
-	return turnOf(out).compare(w, v, out)
+	isOpen := follows && slices.ContainsFunc(w.Earlier, changesChoice)
+	if follows && !isOpen {
+		if err := t.updateNewest(ctx, w, v); err != nil {
+			return &port.UnavailableError{Err: err}
+		}
+	}
+	if err = t.compare(w, v, out); isOpen && t.want == nil {
+		t.want = &libdnf.Want{Name: t.name} // PlanBatch leaves it open
+		t.describe(out)
+	}
+	return err
 }

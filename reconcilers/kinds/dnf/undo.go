@@ -71,9 +71,10 @@ func (u *undoer) plan() (*transaction, error) {
 			ws.to[c.Name] = before
 		}
 	}
+	var relations libdnf.Reply
 	if request, asks := ws.request(); asks {
-		relations, err := libdnf.Call(u.ctx, u.w, request, "asking dnf")
-		if err != nil {
+		var err error
+		if relations, err = libdnf.Call(u.ctx, u.w, request, "asking dnf"); err != nil {
 			return nil, err
 		}
 		ws.settle(relations, func(libdnf.Package, string) bool { return false })
@@ -81,14 +82,16 @@ func (u *undoer) plan() (*transaction, error) {
 	for name, why := range ws.obstacles {
 		u.stays[name] = why.text
 	}
-	tx := &transaction{isUndo: true}
+	tx := &transaction{isUndo: true, Enables: u.done.Resets}
 	for _, c := range u.done.Changes {
 		if to, isWished := ws.to[c.Name]; isWished {
-			tx.Changes = append(tx.Changes, &change{Name: c.Name, From: snapshot{Packages: u.now.packages[c.Name]}, To: to, restores: &c.From})
+			back := &change{Name: c.Name, From: snapshot{Packages: u.now.packages[c.Name]}, To: to, restores: &c.From}
+			back.takeContents(relations.Contents)
+			tx.Changes = append(tx.Changes, back)
 		}
 	}
 	if len(u.stays) == 0 {
-		tx.Drops = u.done.Imports
+		tx.Drops, tx.Resets = u.done.Imports, u.done.Enables
 	}
 	return tx, u.findDamaged(tx)
 }

@@ -23,6 +23,8 @@ type obstacle struct {
 	// neededBy names the package that needs it, and rival the one that conflicts with it, if that is the obstacle.
 	neededBy, rival string
 	isWeak          bool
+	// isExcluded is true if a lock or an exclude hides the installed or the returning version.
+	isExcluded bool
 	// lacksDependency is true for a returning package that needs one that is not installed.
 	lacksDependency bool
 	// successor names a package that meets the same need, and that only a later transaction installs.
@@ -61,7 +63,12 @@ func (ws *wishes) settle(relations libdnf.Reply, holds func(by libdnf.Package, n
 		}
 	}
 	for _, nevra := range relations.Excluded {
-		s.giveUp(s.known[nevra].Name, obstacle{text: "dnf's versionlock forbids version " + s.known[nevra].Version})
+		switch p := s.known[nevra]; {
+		case ws.now.packages[p.Name].has(p) && !ws.to[p.Name].has(p):
+			s.giveUp(p.Name, obstacle{text: "dnf's settings exclude it", isExcluded: true})
+		case !ws.now.packages[p.Name].has(p) && !p.WasHidden:
+			s.giveUp(p.Name, obstacle{text: "dnf's versionlock forbids version " + p.Version, isExcluded: true})
+		}
 	}
 	for hasChanged := true; hasChanged; {
 		hasChanged = s.resolveConflict() || s.meetNeed()

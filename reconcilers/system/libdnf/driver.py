@@ -1,17 +1,17 @@
-"""golem's driver for dnf 4's Python API. golem appends a call of main with one request, and reads one reply.
+"""golem's driver for dnf 4's Python API. golem appends downloads.py, keys.py and a call of main with one request, and reads one reply.
 
-protocol.go describes both. The driver only carries a request out; every decision is golem's. It must run on Python 3.6.
+protocol.go describes the request and the reply. The driver only carries a request out; every decision is golem's. It must run on Python 3.6.
 """
 import json
 import os
 import re
+import shutil
 import sys
 import tempfile
 import time
 
 import dnf
 import dnf.callback
-import dnf.crypto
 import dnf.lock
 import dnf.rpm
 import dnf.selector
@@ -21,8 +21,6 @@ import libdnf.transaction as history
 import rpm
 
 REPOSITORY_DIR = "/etc/yum.repos.d"
-# The base64 of an armored key: after the headers' empty line, and before the checksum.
-ARMORED_PACKETS = re.compile(r"\n\n([A-Za-z0-9+/\n]+=*)\n(?:=....\n)?-----END")
 
 
 class Failure(Exception):
@@ -43,7 +41,9 @@ class Progress(dnf.callback.TransactionProgress):
         self.reply = reply
 
     def error(self, message):
-        self.reply.setdefault("errors", []).append(str(message))
+        is_of_trigger = "<unknown>" in message or "TRIGGER" in message  # dnf names the package that set it off, and not its owner
+        if not is_of_trigger:
+            self.reply.setdefault("errors", []).append(str(message))
 
     def scriptout(self, text):
         if text:
@@ -79,9 +79,10 @@ class Driver:
         self.base = dnf.Base()
         conf = self.base.conf
         conf.read()
-        conf.substitutions.update_from_etc("/")
+        conf.substitutions.update_from_etc("/", varsdir=conf.varsdir)
         conf.exit_on_lock, conf.assumeyes, conf.assumeno = True, False, False
         self.base.cmds = ["golem"]  # for dnf history
+        self.keys, self.downloads = Keys(self.base, request, scratch), Downloads(self.base, self.await_lock)
 
     def list(self, field):
         return self.request.get(field) or []
@@ -113,7 +114,9 @@ class Driver:
             self.read_repositories(sources)
         base.configure_plugins()
         enabled = list(base.repos.iter_enabled())
+        demands_signatures = rpm.expandMacro("%_pkgverify_level") in ("signature", "all")  # dnf's command then overrides gpgcheck, too
         for repo in enabled:
+            repo.gpgcheck = repo.gpgcheck or demands_signatures
             repo.skip_if_unavailable, repo.metadata_expire = True, 0 if sources and sources.get("refresh") else -1
             repo._set_key_import(AcceptMetadataKey())
         self.await_lock(lambda: base.fill_sack(load_available_repos=bool(sources)))
@@ -224,61 +227,49 @@ class Driver:
         items, candidates = self.solve()
         arriving = [i for i in items if i.action in dnf.transaction.FORWARD_ACTIONS]
         leaving = [i.pkg for i in items if i.action not in dnf.transaction.FORWARD_ACTIONS]
-        self.reply["add"] = sorted((self.describe_arrival(i, leaving) for i in arriving), key=nevra)
+        self.reply["add"] = sorted((self.describe_arrival(i) for i in arriving), key=nevra)
         self.reply["erase"] = sorted((describe(p) for p in leaving), key=nevra)
         result = {str(i.pkg) for i in arriving} | ({str(p) for p in self.everything.installed()} - {str(p) for p in leaving})
         self.reply["chosen"] = {name: next(p.name for p in packages if str(p) in result) for name, packages in candidates.items()}
-        self.tell_obtainable(leaving)
-        self.reply["keys"] = self.missing_keys({i.pkg.reponame for i in arriving} - {hawkey.CMDLINE_REPO_NAME})
+        self.reply["streams"] = self.new_streams()
+        requested = {nevra(p) for p in self.list("add") + self.list("erase")}
+        self.tell_contents([i.pkg for i in arriving if str(i.pkg) not in requested])
+        self.tell_obtainable([p for p in leaving if str(p) not in requested])
+        self.reply["keys"] = self.keys.missing({i.pkg.reponame for i in arriving} - {hawkey.CMDLINE_REPO_NAME})
+        self.reply["unread_keys"] = self.keys.unread
 
-    def describe_arrival(self, item, leaving):
+    def describe_arrival(self, item):
         pkg = item.pkg
-        owned = {path for old in leaving for path in old.files}
-        is_in_the_way = lambda path: path not in owned and os.path.lexists(path) and not os.path.isdir(path)
-        paths = sorted(path for path in pkg.files if path.startswith("/etc/") or is_in_the_way(path))
-        arrival = describe(pkg, reason=history.TransactionItemReasonToString(item.reason), source=pkg.source_name or "", paths=paths,
+        arrival = describe(pkg, reason=history.TransactionItemReasonToString(item.reason), source=pkg.source_name or "",
                            is_downgrade=item.action == history.TransactionItemAction_DOWNGRADE)
         if pkg.reponame != hawkey.CMDLINE_REPO_NAME:
             arrival["repository"] = pkg.reponame
         return arrival
 
+    def new_streams(self):
+        """Describes the module streams that dnf would enable with the resolved transaction."""
+        modules = self.base._moduleContainer
+
+        def packages(name, stream):
+            return sorted({artifact.rsplit("-", 2)[0] for m in modules.query(name, stream, "", "", "") for artifact in m.getArtifacts()})
+
+        return [{"name": name, "stream": stream, "packages": packages(name, stream)} for name, stream in sorted(dict(modules.getEnabledStreams()).items())]
+
+    def tell_contents(self, packages):
+        problem = self.downloads.try_fetch(packages)
+        if problem is None:
+            self.reply["contents"] = {str(p): contents_of(p) for p in packages}
+        else:
+            self.reply["unfetched"] = problem
+            self.reply["contents"] = {str(p): [{"path": path, "is_config": path.startswith("/etc/")} for path in p.files] for p in packages}
+
     def tell_obtainable(self, packages):
-        offered = self.in_repositories()
-        self.reply["obtainable"] = sorted(str(p) for p in packages if self.find(describe(p), offered))
+        self.reply["obtainable"] = sorted(self.downloads.copies(packages, self.in_repositories()))
 
-    def missing_keys(self, used):
-        imported = {text_of(h["version"]): "".join(text_of(h["pubkeys"][0]).split()) for h in rpm.TransactionSet().dbMatch("name", "gpg-pubkey")}
-        imported = {key_id: packets for key_id, packets in imported.items() if key_id not in self.list("dropped")}
-        keys = {}
-        for repo in (self.base.repos[name] for name in sorted(used)):
-            for url in repo.gpgkey if repo.gpgcheck else []:
-                for key in self.read_keys(url, repo, set(imported.values())):
-                    if key.rpm_id not in imported:
-                        users = sorted(r.id for r in self.base.repos.iter_enabled() if url in list(r.gpgkey))
-                        keys[key.fingerprint] = {"id": key.rpm_id, "fingerprint": key.fingerprint, "user": key.userid, "url": url,
-                                                 "repositories": users, "armor": key.raw_key.decode()}
-        return [keys[fingerprint] for fingerprint in sorted(keys)]
-
-    def read_keys(self, url, repo, imported):
-        """Returns the keys at a URL; none if rpm has exactly those, because gpg would take a quarter of a small resolution's time."""
-        text = (self.request["repositories"].get("planned") or {}).get(re.sub("^file:(//)?", "", url))
-        try:
-            if text is None:
-                with dnf.util._urlopen(url, repo=repo) as f:
-                    data = f.read()
-            else:
-                data = text.encode()
-            blocks = ARMORED_PACKETS.findall(data.decode(errors="replace"))
-            if blocks and len(blocks) == data.count(b"-----BEGIN") and imported.issuperset("".join(block.split()) for block in blocks):
-                return []
-            with tempfile.TemporaryFile(dir=self.scratch) as f:
-                f.write(data)
-                f.seek(0)
-                return dnf.crypto.rawkey2infos(f)
-        except (OSError, dnf.exceptions.Error) as e:
-            self.reply.setdefault("unread_keys", []).append(url)  # rpm may have the key already
-            print(e, file=sys.stderr)
-            return []
+    def hidden(self, packages):
+        """Selects the packages that a lock, an exclude or a module stream hides."""
+        visible = self.base.sack.query()
+        return [p for p in packages if not visible.filter(pkg=[p])]
 
     def relate(self):
         """Tells which packages need the subjects, and what the returning packages need and conflict with."""
@@ -286,10 +277,10 @@ class Driver:
         returning = [self.arrival(p) for p in self.list("returning")]
         present = [p for p in self.everything.installed() if str(p) not in erased] + [self.arrival(p) for p in self.list("add")]
         subjects = [p for p in present if p.name in self.list("subjects")]
-        allowed = self.base.sack.query()
-        self.reply["excluded"] = sorted(str(p) for p in returning if not allowed.filter(pkg=[p]))
+        self.reply["excluded"] = sorted(str(p) for p in self.hidden(returning + subjects))
         kernel = self.base.sack.get_running_kernel() if self.base.conf.protect_running_kernel else None
         self.reply["protected"] = sorted(str(p) for p in subjects if p.name in self.base.conf.protected_packages or p == kernel)
+        self.tell_contents(returning)
         self.tell_obtainable(subjects)
         later = self.later_arrivals({str(p) for p in present})
         self.reply["later"] = sorted(str(p) for p in later)
@@ -334,37 +325,14 @@ class Driver:
         found |= {other for other in world.filter(provides=pkg.obsoletes) if own.filter(obsoletes=[other])}
         return [other for other in found if other.name != pkg.name]
 
-    def fetch(self, packages):
-        try:
-            self.await_lock(lambda: self.base.download_packages(packages))
-        except dnf.exceptions.Error as e:
-            raise Failure("download", e)
-
     def download(self):
-        """Fetches the files of installed packages. Each is the installed build, or has a trusted signature."""
-        offered, self.reply["files"] = self.in_repositories(), {}
-        self.base.conf.keepcache, self.base.conf.deltarpm = True, False  # dnf would delete the files at its end
-        for package in self.list("erase"):
-            pkg = self.find(package, offered)
-            if pkg is None:
-                raise Failure("download", "no repository has %s any more" % nevra(package))
-            pkg.repo.pkgdir = self.request["dir"]
-            self.fetch([pkg])
-            transaction = rpm.TransactionSet()
-            builds = {h[rpm.RPMTAG_SHA1HEADER] for h in transaction.dbMatch("name", pkg.name)}
-            if dnf.rpm._header(pkg.localPkg())[rpm.RPMTAG_SHA1HEADER] not in builds:
-                self.check_signature(pkg)
-            self.reply["files"][str(pkg)] = pkg.localPkg()
-
-    def check_signature(self, pkg):
-        verdict, message = self.base.package_signature_check(pkg)
-        if verdict == 1 and self.list("keys"):
-            try:
-                return self.base.package_import_key(pkg, fullaskcb=lambda key: key["fingerprint"] in self.list("keys"))
-            except (OSError, dnf.exceptions.Error) as e:
-                message = e
-        if verdict != 0:
-            raise Failure("signature", message, want=pkg.name)
+        packages = [self.installed(package) for package in self.list("erase")]
+        copies, self.reply["files"] = self.downloads.copies(packages, self.in_repositories()), {}
+        for name in map(str, packages):
+            if name not in copies:
+                raise Failure("download", "no repository has %s any more" % name)
+            self.reply["files"][name] = shutil.copyfile(copies[name].localPkg(), os.path.join(self.request["dir"], name + ".rpm"))
+        self.reply["excluded"] = sorted(str(p) for p in self.hidden(copies.values()))
 
     def run(self):
         if self.list("add") or self.list("erase"):
@@ -375,12 +343,15 @@ class Driver:
         base = self.base
         base.conf.install_weak_deps, base.conf.localpkg_gpgcheck = False, False  # download has checked each offered file
         base.sack._configure(base.conf.installonlypkgs, 0)
-        base.sack.reset_excludes()
+        for pkg in self.hidden(self.arrival(p) for p in self.list("add") if p.get("repository")):
+            raise Failure("excluded", pkg.name, want=pkg.name)
+        base.sack.reset_excludes()  # for the offered files, which golem has checked
         self.add_exact_jobs()
         try:
             base.resolve()
         except dnf.exceptions.Error as e:
             raise Failure("unresolvable", e)
+        base._moduleContainer.rollback()  # golem enables the streams itself
         arriving, leaving = base.transaction.install_set, base.transaction.remove_set
         planned = {nevra(p) for p in self.list("add") + self.list("erase")}
         extra = sorted({str(p) for p in arriving | leaving} - planned)
@@ -390,9 +361,9 @@ class Driver:
         for item in base.transaction:
             if item.action in dnf.transaction.FORWARD_ACTIONS and str(item.pkg) in reasons:
                 item.reason = history.StringToTransactionItemReason(reasons[str(item.pkg)])
-        self.fetch(list(arriving))
+        self.downloads.fetch(list(arriving))
         for pkg in sorted(arriving):
-            self.check_signature(pkg)
+            self.keys.check_signature(pkg)
         base.do_transaction(Progress(self.reply))
 
     def set_reasons(self):
@@ -420,6 +391,7 @@ class Driver:
             self.reply["failure"] = failure.reply
         except dnf.exceptions.Error as e:
             self.reply["failure"] = Failure("failed", e).reply
+        self.downloads.tidy(are_spent=self.request["verb"] in ("download", "run") and "failure" not in self.reply)
         self.base.close()
         if self.held_lock and os.path.exists(self.held_lock):  # dnf's own transaction has removed the file
             with open(self.held_lock) as f:

@@ -18,6 +18,7 @@ const (
 	Unresolvable = "unresolvable" // the solver's problems
 	NoDownload   = "download"     // dnf's message
 	BadSignature = "signature"    // dnf's message
+	UnreadKey    = "key"          // the URLs
 	NotRoot      = "user"         // nothing
 	Failed       = "failed"       // dnf's message
 )
@@ -66,6 +67,8 @@ func (f *Failure) cause() string {
 		return "download the packages: " + message
 	case BadSignature:
 		return "check the signature of " + f.Want + ": " + message
+	case UnreadKey:
+		return "check the signature of " + f.Want + ": the signing key " + phrases.AndList(strings.Fields(message)) + " cannot be read"
 	}
 	return "run dnf's transaction: " + message
 }
@@ -92,6 +95,8 @@ func (f *Failure) Hint() string {
 		return "see whether the host reaches its repositories, with dnf makecache, and apply again"
 	case BadSignature:
 		return "get a signed package, or name the key that signed it in gpgkey of the repository's file"
+	case UnreadKey:
+		return "declare the key as a file above the package, or correct gpgkey in the repository's file"
 	}
 	return ""
 }

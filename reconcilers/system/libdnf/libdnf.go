@@ -1,6 +1,7 @@
 // Package libdnf talks to dnf 4 through its Python API, which tells and does what dnf's command line cannot (docs/design/dnf.md).
 //
-// driver.py runs on the host, with dnf's own interpreter. protocol.go has its requests and replies, and failure.go its errors.
+// driver.py, downloads.py and keys.py run on the host as one script, with dnf's own interpreter.
+// protocol.go has its requests and replies, and failure.go its errors.
 package libdnf
 
 import (
@@ -22,8 +23,17 @@ import (
 	"golem/reconcilers/system/confine"
 )
 
-//go:embed driver.py
-var driver string
+var (
+	//go:embed driver.py
+	driverPart string
+	//go:embed downloads.py
+	downloadsPart string
+	//go:embed keys.py
+	keysPart string
+)
+
+// scriptStart returns the driver's input up to the request.
+func scriptStart() string { return driverPart + downloadsPart + keysPart + "\nmain(" }
 
 // Program is dnf's command. The driver needs only its first line.
 const Program = "/usr/bin/dnf"
@@ -58,12 +68,9 @@ func Interpreter(w *port.World) (string, error) {
 	return "/usr/bin/python3", nil // somebody has wrapped dnf in a shell script
 }
 
-// callPrefix begins the last line of the driver's input.
-const callPrefix = "\nmain("
-
 // RequestOf returns the request of a command that Call has made, for a simulated host.
 func RequestOf(c host.Command) (r Request, ok bool) {
-	quoted, isDriver := strings.CutPrefix(string(c.Stdin), driver+callPrefix)
+	quoted, isDriver := strings.CutPrefix(string(c.Stdin), scriptStart())
 	var text string
 	if !isDriver || json.Unmarshal([]byte(strings.TrimSuffix(quoted, ")\n")), &text) != nil {
 		return r, false
@@ -87,7 +94,7 @@ func Call(ctx context.Context, w *port.World, r Request, doing string) (reply Re
 		r.Patience = min(lockPatience, w.Timeout/2).Seconds()
 	}
 	// A JSON string is also a string of Python. If golem dies while it writes the input, the call at its end is missing.
-	input := driver + callPrefix + string(host.Encode(string(host.Encode(r)))) + ")\n"
+	input := scriptStart() + string(host.Encode(string(host.Encode(r)))) + ")\n"
 	c := host.Command{
 		Argv: []string{python, "-I", "-"}, Stdin: []byte(input), Dir: "/", Timeout: w.Timeout, Description: doing,
 		Changes: r.Verb == Run, DefaultUmask: true, Env: []string{"LC_ALL=C.UTF-8"},

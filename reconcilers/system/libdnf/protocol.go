@@ -25,6 +25,8 @@ type Package struct {
 	// Repository is set for a package that is to come from there, and Blob for one whose file is in the journal.
 	Repository string `json:"repository,omitempty"`
 	Blob       string `json:"blob,omitempty"`
+	// WasHidden is true if a lock or an exclude hid the version already when golem saved the Blob.
+	WasHidden bool `json:"was_hidden,omitempty"`
 }
 
 // NEVRA returns the text by which a Reply refers to the package, like "shop-1:2.0-1.el9.noarch".
@@ -47,8 +49,8 @@ type Request struct {
 	Subjects  []string  `json:"subjects,omitempty"`
 	Returning []Package `json:"returning,omitempty"`
 	Reasons   []Package `json:"reasons,omitempty"`
-	// Keys are the fingerprints of the keys that dnf may import.
-	Keys []string `json:"keys,omitempty"`
+	// Keys are the keys that Run may import.
+	Keys []Key `json:"keys,omitempty"`
 	// Dropped has the ids of the keys that earlier transactions of the plan remove.
 	Dropped []string `json:"dropped,omitempty"`
 	Dir     string   `json:"dir,omitempty"`
@@ -72,8 +74,12 @@ type Repositories struct {
 	Planned map[string]string `json:"planned,omitempty"`
 }
 
-// RepositoryDir has the files that define repositories.
-const RepositoryDir = "/etc/yum.repos.d"
+const (
+	// RepositoryDir has the files that define repositories.
+	RepositoryDir = "/etc/yum.repos.d"
+	// SettingsDir has dnf's other settings, with its locks and the state of each module.
+	SettingsDir = "/etc/dnf"
+)
 
 // A Want is a name, or NAME.ARCH, and perhaps a regular expression for the whole of EPOCH:VERSION-RELEASE.
 type Want struct {
@@ -86,8 +92,12 @@ type Reply struct {
 	Failure *Failure `json:"failure,omitempty"`
 	// Dead names the enabled repositories that cannot be read.
 	Dead []string `json:"dead,omitempty"`
-	// Obtainable lists those of Erase, or of the subjects, that a repository has.
+	// Obtainable lists the leaving packages, or the subjects, whose files the driver could download.
 	Obtainable []string `json:"obtainable,omitempty"`
+	// Contents has the paths of each arriving or returning package, by its NEVRA. Like Obtainable, it leaves out the request's Add and Erase.
+	Contents map[string][]File `json:"contents,omitempty"`
+	// Unfetched is dnf's message if it cannot download the arriving packages. Contents then has only what the metadata lists.
+	Unfetched string `json:"unfetched,omitempty"`
 
 	// Newest has the newer version for each want that has one.
 	Newest map[string]string `json:"newest,omitempty"`
@@ -100,13 +110,16 @@ type Reply struct {
 	// Keys are those of the transaction's repositories that rpm lacks. UnreadKeys has the URLs that gave no key.
 	Keys       []Key    `json:"keys,omitempty"`
 	UnreadKeys []string `json:"unread_keys,omitempty"`
+	// Streams are the module streams that dnf would enable with the transaction.
+	Streams []Stream `json:"streams,omitempty"`
 
 	// Needs has Relate's dependencies that only subjects or returning packages meet, or nothing does. For a hard
 	// dependency of a package that is not in Later, the providers in Later do not count, but On lists them.
 	Needs []Need `json:"needs,omitempty"`
 	// Conflicts pairs a returning package with one that cannot be installed beside it.
 	Conflicts [][2]string `json:"conflicts,omitempty"`
-	// Protected lists the subjects that dnf never removes, and Excluded the returning packages that versionlock hides.
+	// Protected lists the subjects that dnf never removes, and Excluded the subjects, the returning packages
+	// or Download's packages that a lock or an exclude hides.
 	Protected []string `json:"protected,omitempty"`
 	Excluded  []string `json:"excluded,omitempty"`
 	// Later lists the packages that Wants would bring.
@@ -115,7 +128,7 @@ type Reply struct {
 	// Files has Download's file for each NEVRA.
 	Files map[string]string `json:"files,omitempty"`
 
-	// Errors has Run's failed scriptlets and files in dnf's words, and Output the lines that rpm and the scriptlets printed.
+	// Errors has Run's failed scriptlets and files in dnf's words, but no triggers, and Output the lines that rpm and the scriptlets printed.
 	Errors []string `json:"errors,omitempty"`
 	Output []string `json:"output,omitempty"`
 }
@@ -126,8 +139,21 @@ type Arrival struct {
 	// Source names the source package.
 	Source      string `json:"source"`
 	IsDowngrade bool   `json:"is_downgrade"`
-	// Paths lists the package's paths in /etc, and its other paths at which the host has a file already.
-	Paths []string `json:"paths"`
+}
+
+// A File is a path in a package. It may be a directory or a %ghost.
+type File struct {
+	Path string `json:"path"`
+	// IsConfig is true for a %config file that rpm writes.
+	IsConfig bool `json:"is_config"`
+}
+
+// A Stream is one stream of a module. The journal stores it as JSON.
+type Stream struct {
+	Name   string `json:"name"`
+	Stream string `json:"stream"`
+	// Packages has the names of the stream's packages.
+	Packages []string `json:"packages"`
 }
 
 // A Need is one dependency of the package By. Any package in On meets it.
@@ -140,7 +166,7 @@ type Need struct {
 
 // A Key is a repository's signing key. The journal stores it as JSON.
 type Key struct {
-	// ID is the version under which rpm lists the key.
+	// ID is the version under which rpm lists the key. ID and Fingerprint are those of the primary key.
 	ID           string   `json:"id"`
 	Fingerprint  string   `json:"fingerprint"`
 	User         string   `json:"user"`

@@ -180,12 +180,29 @@ func (c *call) resolve() error {
 	}
 	slices.SortFunc(c.reply.Add, func(a, b libdnf.Arrival) int { return strings.Compare(a.NEVRA(), b.NEVRA()) })
 	slices.SortFunc(c.reply.Erase, func(a, b libdnf.Package) int { return strings.Compare(a.NEVRA(), b.NEVRA()) })
-	c.reply.Obtainable = leaving.where(c.inRepository.has).nevras()
+	c.reply.Obtainable = leaving.without(leaving.of(c.Erase)...).where(c.inRepository.has).nevras()
+	c.reply.Contents = contentsOf(s.without(c.installed...).without(c.available.of(c.Add)...))
 	return nil
 }
 
+func contentsOf(packages set) map[string][]libdnf.File {
+	all := map[string][]libdnf.File{}
+	for _, p := range packages {
+		var files []libdnf.File
+		for _, f := range p.Files {
+			files = append(files, libdnf.File{Path: f.Path, IsConfig: f.IsConfig})
+		}
+		for _, path := range unsimulatedPaths[p.Name] {
+			files = append(files, libdnf.File{Path: path})
+		}
+		slices.SortFunc(files, func(a, b libdnf.File) int { return strings.Compare(a.Path, b.Path) })
+		all[p.NEVRA()] = files
+	}
+	return all
+}
+
 func (c *call) arrival(p *RPM, reason string, replaced set) libdnf.Arrival {
-	a := libdnf.Arrival{Package: p.Package, Source: p.Source, Paths: []string{}}
+	a := libdnf.Arrival{Package: p.Package, Source: p.Source}
 	if a.Reason = reason; reason == "" {
 		a.Reason = rpm.User // one of the request's own
 	}
@@ -194,14 +211,6 @@ func (c *call) arrival(p *RPM, reason string, replaced set) libdnf.Arrival {
 	}
 	if c.inRepository.has(p) {
 		a.Repository = repository
-	}
-	for _, f := range p.Files {
-		if f.IsConfig {
-			a.Paths = append(a.Paths, f.Path)
-		}
-	}
-	if p.Name == "shop" { // the real one also lists its directory, and a %ghost
-		a.Paths = slices.Sorted(slices.Values(append(a.Paths, "/etc/shop", "/etc/shop/key")))
 	}
 	return a
 }
@@ -212,7 +221,7 @@ func (c *call) relate() error {
 	if s, _ := c.solve(); s != nil {
 		later = s.without(present...)
 	}
-	c.reply = libdnf.Reply{Obtainable: subjects.where(c.inRepository.has).nevras(), Later: later.nevras()}
+	c.reply = libdnf.Reply{Obtainable: subjects.where(c.inRepository.has).nevras(), Later: later.nevras(), Contents: contentsOf(returning)}
 	world := present.with(returning...).with(later...)
 	for _, p := range world {
 		for _, dependency := range slices.Concat(p.Requires, p.Recommends) {
@@ -257,7 +266,7 @@ func (c *call) run() error {
 		return nil
 	}
 	for _, p := range arriving.where(c.inRepository.has) {
-		c.hasKey = c.hasKey || (!p.IsUnsigned && slices.Contains(c.Keys, Key.Fingerprint))
+		c.hasKey = c.hasKey || (!p.IsUnsigned && slices.ContainsFunc(c.Keys, func(k libdnf.Key) bool { return k.Armor == Key.Armor }))
 		if p.IsUnsigned || !c.hasKey {
 			c.fail(libdnf.BadSignature, "Package "+p.Name+" is not signed", p.Name)
 			return nil

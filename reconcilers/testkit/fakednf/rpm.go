@@ -178,8 +178,9 @@ func (h *Host) writeHistory() error {
 		return err
 	}
 	defer db.Close()
-	script := `BEGIN; CREATE TABLE trans (id, state); CREATE TABLE trans_item (id, trans_id, item_id, action, reason);
-		CREATE TABLE rpm (item_id, name, arch); INSERT INTO trans VALUES (1, 1);`
+	script := `BEGIN; CREATE TABLE trans (id, state, cmdline); CREATE TABLE trans_item (id, trans_id, item_id, action, reason);
+		CREATE TABLE rpm (item_id, name, arch); CREATE TABLE item_replaced_by (trans_item_id, by_trans_item_id);
+		INSERT INTO trans VALUES (1, 1, '');`
 	for i, p := range h.installed {
 		script += fmt.Sprintf("INSERT INTO rpm VALUES (%d, '%s', '%s'); INSERT INTO trans_item VALUES (%[1]d, 1, %[1]d, 1, %[4]d);",
 			i, p.Name, p.Arch, slices.Index(rpm.ReasonCodes, h.reasonOf(p)))

@@ -75,6 +75,12 @@ var toys = func() (all []*RPM) {
 	)
 }()
 
+// unsimulatedPaths are the further paths that the real toys list.
+var unsimulatedPaths = map[string][]string{
+	"shop":      {"/etc/shop", "/etc/shop/key", "/usr/bin/shop", "/usr/lib/systemd/system/shop.service", "/usr/lib/sysusers.d/shop.conf", "/var/lib/shop"},
+	"shop-libs": {"/usr/share/shop"},
+}
+
 // Key is the key that signed the toys.
 var Key = libdnf.Key{
 	ID: "0123abcd", Fingerprint: "AAAABBBBCCCCDDDDEEEEFFFF000011110123ABCD", User: "toys@example.invalid",

@@ -192,6 +192,30 @@ func TestAnInstallationResolvesOnceAndNothingToDoStartsNoDnf(t *testing.T) {
 	}
 }
 
+func TestAnApplyReadsThePackagesThatItsPlanCouldNotDownload(t *testing.T) {
+	h := newHost(t)
+	defer h.Remove()
+	const own = "/usr/share/toys/oldtool-1.0"
+	h.WriteFile(t, own, "mine\n")
+	found := h.print()
+	h.Arrange = func(on *host.Host) {
+		laws.Programs(on, func(c host.Command) (fake.Answer, bool, error) {
+			r, isDriver := libdnf.RequestOf(c)
+			if !isDriver || len(h.dnf.Requests) > 0 {
+				return h.dnf.Run(c)
+			}
+			reply, err := h.dnf.Serve(r)
+			reply.Contents, reply.Unfetched = nil, "no mirror answers"
+			return fake.Answer{Out: string(host.Encode(reply))}, true, err
+		})
+	}
+	h.MustApply(t, applytest.Leaves([]*scrolls.Glyph{applytest.Glyph("dnf", scrolls.Attrs{"name": "oldtool"})}))
+	h.MustApply(t, nil)
+	if now := h.print(); now != found {
+		t.Fatalf("after destroy, the host has\n%s\nand not\n%s", now, found)
+	}
+}
+
 func TestARunWaitsForDnfsLockOnlyOnce(t *testing.T) {
 	h := newHost(t)
 	defer h.Remove()
