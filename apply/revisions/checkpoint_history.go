@@ -46,8 +46,7 @@ func ReadCheckpointHistory(journal CheckpointReader, on *host.Host, lineage stri
 	if err != nil {
 		return h, err
 	}
-	_, severalErr := OnlyLineage(snap)
-	h.HasOthers = severalErr != nil
+	h.HasOthers = len(scrollNames(snap)) != 1
 	return h, nil
 }
 

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"golem/internal/phrases"
 	"golem/plan"
 	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/port"
@@ -388,29 +387,4 @@ func copyWithLeaf(g *scrolls.Glyph, leaf string) *scrolls.Glyph {
 	own := *g
 	own.Leaf = leaf
 	return &own
-}
-
-// OnlyLineage returns the name of the journal's only scroll, for a rollback without --name. It fails if there are none
-// or several. Upgrades do not count as a scroll.
-func OnlyLineage(snap *state.Snapshot) (string, error) {
-	var names []string
-	for name, l := range snap.Lineages {
-		hasRun := l.Revision > 0 || (snap.Dead != nil && snap.Dead.Run.Lineage == name)
-		if hasRun && name != port.UpgradeLineage {
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	switch {
-	case len(names) == 0 && snap.Lineages[port.UpgradeLineage] != nil:
-		return "", phrases.WithHint("roll back: no scroll was applied here yet", "golem rollback --upgrade rolls the newest upgrade back")
-	case len(names) == 0:
-		return "", errors.New("roll back: nothing was applied here yet")
-	case len(names) == 1:
-		return names[0], nil
-	}
-	return "", phrases.WithHint(
-		"roll back: there are several scrolls here: "+strings.Join(names, ", "),
-		fmt.Sprintf("name one with --name %s, or give the path of its scroll", names[0]),
-	)
 }

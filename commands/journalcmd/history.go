@@ -265,16 +265,12 @@ func findRevision(r *state.Reader, lineage, id string) (*state.Revision, error) 
 	if err != nil {
 		return nil, phrases.WithHint(fmt.Sprintf("show: %q is neither a revision nor a plan file", id), "write a number, or NAME@NUMBER; "+historyHint)
 	}
-	var names []string
-	for _, rev := range all {
-		names = append(names, rev.Lineage)
-	}
-	slices.Sort(names)
-	if names = slices.Compact(names); lineage == "" && len(names) > 1 {
-		return nil, phrases.WithHint(
-			"show: there are several scrolls here: "+strings.Join(names, ", "),
-			fmt.Sprintf("name one, like %s@%d", names[0], number),
-		)
+	if lineage == "" {
+		name, err := defaultScroll(r, newest.Lineage, number)
+		if err != nil {
+			return nil, err
+		}
+		return findRevision(r, name, id)
 	}
 	if slices.ContainsFunc(all, func(rev *state.Revision) bool { return rev.Number == number }) {
 		return r.Revision(newest.Lineage, number)
@@ -286,4 +282,23 @@ func findRevision(r *state.Reader, lineage, id string) (*state.Revision, error) 
 		fmt.Sprintf("show: there is no revision %d", number),
 		fmt.Sprintf("the newest is %s@%d; %s", newest.Lineage, newest.Number, historyHint),
 	)
+}
+
+// defaultScroll returns the scroll whose revision a bare number means. newest is the lineage of the host's newest revision.
+func defaultScroll(r *state.Reader, newest string, number int) (string, error) {
+	snap, err := r.Outline()
+	if err != nil {
+		return "", err
+	}
+	candidates, err := revisions.ReadCandidates(r, snap)
+	if snap.Revision(port.UpgradeLineage) > 0 {
+		candidates = append(candidates, revisions.Candidate{Name: port.UpgradeLineage})
+	}
+	switch {
+	case err != nil || len(candidates) == 0:
+		return newest, err
+	case len(candidates) == 1:
+		return candidates[0].Name, nil
+	}
+	return "", phrases.WithHint("show: there are several scrolls here: "+candidates.String(), fmt.Sprintf("name one, like %s@%d", candidates[0].Name, number))
 }

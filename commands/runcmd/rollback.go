@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,9 +19,11 @@ import (
 	"golem/commands/fleet/notes"
 	"golem/commands/load"
 	"golem/commands/remote"
+	"golem/internal/phrases"
 	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/port"
 	"golem/scrolls"
+	"golem/state"
 )
 
 type rollbackOptions struct {
@@ -36,7 +40,7 @@ func RollbackCommand() *command.Spec {
 		Name: "rollback", Usage: "roll back to an earlier revision", ArgsUsage: "[PATH]",
 		Description: "Shows the plan and asks for approval first. Without --to it undoes the newest\nrelease, skipping repairs, " +
 			"rollbacks and what they undid. After a failed run\nthat changed nothing, it does so only at a terminal. The scroll is " +
-			"that of\nPATH, of --name, the only one, or that of the current directory. Its files do\nnot change: the next apply of " +
+			"that of\nPATH, of --name, of the current directory, or the only one in use. Its files do\nnot change: the next apply of " +
 			"them brings the newer version back.\nData stays as it is, except with --data or --data-from. Those keep the\npresent data as a new checkpoint, and take only whole leaves in --target.\nExit codes are those of apply.",
 		Flags: slices.Concat([]cli.Flag{
 			command.OptionalFlag(&opts.to, "to", "roll back to `REV`, as golem history has it: 4, or web@4"),
@@ -130,8 +134,9 @@ func (opts *rollbackOptions) chooseGoal(ctx context.Context, r *runner) (g goal,
 	}
 	g, err = opts.findGoal(ctx, r.env, r.planner.loader)
 	isUnattendedPlain := r.isPlainRollback && selection.Commit == "" && !r.canOffer()
+	doesNotLoad := errors.As(err, new(*scrolls.Diagnostics)) || errors.Is(err, errDirDoesNotLoad)
 	switch {
-	case isUnattendedPlain && errors.As(err, new(*scrolls.Diagnostics)) && r.hasApplyFailed(""):
+	case isUnattendedPlain && doesNotLoad && r.hasApplyFailed(""):
 		return g, notes.FailedApplyText + " " + notes.GoFurtherText("", ""), nil
 	case err != nil || !r.isPlainRollback:
 		return g, "", err
@@ -226,17 +231,43 @@ func (opts *rollbackOptions) findGoal(ctx context.Context, env *command.Env, loa
 	if g.lineage != "" {
 		return g, nil
 	}
-	snap, err := env.SnapshotWithoutGlyphs()
-	if err != nil {
-		return g, err
-	}
-	g.lineage, err = revisions.OnlyLineage(snap)
-	if err != nil && len(snap.Lineages) > 1 {
-		if here, lerr := loader.LoadForName(ctx); lerr == nil && snap.Lineages[here.Name] != nil {
-			g.lineage, err = here.Name, nil
-		} else if lerr != nil && !errors.Is(lerr, scrolls.ErrNoScroll) {
-			err = errors.Join(lerr, err)
-		}
-	}
+	var err error
+	g.lineage, err = defaultScroll(ctx, env, loader)
 	return g, err
+}
+
+var errDirDoesNotLoad = errors.New("the current directory does not load as one scroll; golem validate says why")
+
+// defaultScroll returns the scroll of a rollback that names none: that of the current directory, or the only one in use.
+func defaultScroll(ctx context.Context, env *command.Env, loader *load.Loader) (string, error) {
+	var snap *state.Snapshot
+	candidates, err := command.QueryJournal(env, func(journal *state.Reader) (_ revisions.Candidates, err error) {
+		if snap, err = journal.Outline(); err != nil {
+			return nil, err
+		}
+		return revisions.ReadCandidates(journal, snap)
+	})
+	if err != nil {
+		return "", err
+	}
+	only, err := candidates.ForRollback(snap)
+	hasOthers := slices.ContainsFunc(slices.Collect(maps.Keys(snap.Lineages)), func(name string) bool { return name != only && name != port.UpgradeLineage })
+	if len(candidates) == 0 || !hasOthers {
+		return only, err
+	}
+	switch here, loadErr := loader.LoadForName(ctx); {
+	case loadErr == nil && candidates.Has(here.Name):
+		return here.Name, nil
+	case loadErr == nil && snap.Revision(here.Name) > 0: // either scroll may be meant
+		return "", phrases.WithHint(
+			fmt.Sprintf("roll back: the scroll of this directory, %s, is destroyed", here.Name),
+			fmt.Sprintf("--name %s rolls back the newest release; --name %s undoes the destroy", candidates[0].Name, here.Name),
+		)
+	case err == nil, loadErr == nil, errors.Is(loadErr, scrolls.ErrNoScroll):
+		return only, err
+	case errors.As(loadErr, new(*scrolls.Diagnostics)):
+		return "", errors.Join(errDirDoesNotLoad, err)
+	default:
+		return "", errors.Join(loadErr, err)
+	}
 }
