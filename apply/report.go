@@ -72,6 +72,7 @@ type Report struct {
 	leafByPath     map[string]*LeafReport
 	needs          needsGraph
 	unitActions    unitActions
+	plannedUnits   []port.UnitEffect // as approved; a step may replace those in Plan
 	removalByKey   map[scrolls.Key]*GlyphReport
 	undoneKeys     map[scrolls.Key]bool // the keys whose change of an earlier run was undone
 	approvedAt     time.Time
@@ -163,7 +164,7 @@ func (r *Report) setPlan(p *plan.Plan) {
 	r.Remains, r.byProducts, r.isData = []plan.Remaining{}, map[plan.Remaining]port.ByProduct{}, map[plan.Remaining]bool{}
 	r.Leaves, r.UnitsDone, r.Worse = []*LeafReport{}, []UnitReport{}, []checks.Failure{}
 	r.leafByPath, r.removalByKey = map[string]*LeafReport{}, map[scrolls.Key]*GlyphReport{}
-	r.needs, r.undoneKeys = newNeedsGraph(p), map[scrolls.Key]bool{}
+	r.needs, r.undoneKeys, r.plannedUnits = newNeedsGraph(p), map[scrolls.Key]bool{}, p.Effects()
 	for _, leaf := range p.Leaves {
 		l := r.leaf(leaf.Path)
 		l.Unchanged += leaf.Unchanged()

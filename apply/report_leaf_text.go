@@ -126,9 +126,7 @@ func (l *LeafReport) summary() string {
 			text = "left as it is, because " + end + "; the next run applies it"
 		}
 	default:
-		if n := len(l.fireCounts); n > 0 {
-			text = strings.TrimPrefix(text+", "+plan.Count(n, "trigger run", "triggers run"), ", ")
-		}
+		text = withCount(text, len(l.fireCounts), "trigger run", "triggers run")
 	}
 	var rest []string
 	if only := did.Rest(); only != "" && (l.Outcome == Settled || l.Outcome == Kept) {

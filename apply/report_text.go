@@ -9,7 +9,6 @@ import (
 	"golem/plan"
 	"golem/plan/firstboot"
 	"golem/reconcilers/port"
-	"golem/state"
 )
 
 const (
@@ -18,11 +17,36 @@ const (
 	maxKeysShown  = 8  // per leaf and outcome; --json lists all keys
 )
 
-// Text prints the outcome of each leaf. For a failed leaf it prints the cause, and the glyphs that were undone or not
-// reached. Successful changes are only counted, because the plan has just listed them.
+// Text prints the run's outcome, and then in paragraphs: the leaves, the effects on the host, and the advice.
+// Successful changes are only counted, because the plan has just listed them.
 func (r *Report) Text(out *plan.Printer) error {
-	b := &strings.Builder{}
-	r.writeBrokenChecks(out, b)
+	var paragraphs []string
+	for _, write := range []func(*plan.Printer, *strings.Builder){r.writeOutcome, r.writeLeaves, r.writeDetails, r.writeAdvice} {
+		b := &strings.Builder{}
+		if write(out, b); b.Len() > 0 {
+			paragraphs = append(paragraphs, strings.TrimRight(b.String(), "\n")+"\n")
+		}
+	}
+	return out.Printf("%s", strings.Join(paragraphs, "\n"))
+}
+
+// listsLeaves reports whether the text has a line for each leaf. Otherwise the outcome has the sum of their counts.
+func (r *Report) listsLeaves(out *plan.Printer) bool {
+	return out.IsVerbose() || !r.isCommitted || r.hasTroubledLeaf()
+}
+
+// hasTroubledLeaf reports whether a leaf has failed, was skipped, or needed another attempt.
+func (r *Report) hasTroubledLeaf() bool {
+	return slices.ContainsFunc(r.Leaves, func(l *LeafReport) bool {
+		return l.hasActivity() && (l.Outcome != Settled || l.Attempts > 1 || len(l.Failures) > 0)
+	})
+}
+
+// writeLeaves writes the outcome of each leaf. For a failed leaf it adds the cause, and the glyphs that were undone or not reached.
+func (r *Report) writeLeaves(out *plan.Printer, b *strings.Builder) {
+	if !r.listsLeaves(out) {
+		return
+	}
 	leaves, glyphs, width := 0, 0, 0
 	for _, leaf := range r.Leaves {
 		if n := len(plan.LeafName(leaf.Leaf)) + 1; leaf.hasActivity() && n <= maxLeafColumn {
@@ -39,6 +63,10 @@ func (r *Report) Text(out *plan.Printer) error {
 	if leaves > 0 {
 		fmt.Fprintf(b, "%s  %s in %s\n", out.Faint("unchanged  "), plan.Count(glyphs, "glyph", "glyphs"), plan.Count(leaves, "other leaf", "other leaves"))
 	}
+}
+
+// writeDetails writes the run's effects on units, ports and data.
+func (r *Report) writeDetails(out *plan.Printer, b *strings.Builder) {
 	r.writeUnits(out, b)
 	r.writeEffects(out, b)
 	r.writeWaiting(out, b)
@@ -56,7 +84,10 @@ func (r *Report) Text(out *plan.Printer) error {
 	}
 	r.writeLateWarnings(out, b)
 	b.WriteString(r.BrokenText(out))
-	b.WriteString(r.summary(out) + "\n")
+}
+
+// writeAdvice writes the closing notes, and the user's next steps.
+func (r *Report) writeAdvice(out *plan.Printer, b *strings.Builder) {
 	for _, note := range r.Notes {
 		fmt.Fprintf(b, "%s\n", out.Warn(strings.Join(plan.Wrap(plan.Printable(note), out.Columns(0)), "\n")))
 	}
@@ -81,7 +112,6 @@ func (r *Report) Text(out *plan.Printer) error {
 	if len(r.WaitsForBoot) > 0 && !r.Partial() {
 		fmt.Fprintf(b, "%s\n", strings.Join(plan.Wrap(firstboot.NextStep, out.Columns(0)), "\n"))
 	}
-	return out.Printf("%s", b.String())
 }
 
 // writeWaiting writes the work that waits for the boot.
@@ -164,76 +194,3 @@ func (r *Report) writeUnits(out *plan.Printer, b *strings.Builder) {
 	}
 }
 
-// onlyRolledBack reports whether every leaf that had work was rolled back. r.Outcome can be "partial" even then,
-// because unchanged leaves count as successful.
-func (r *Report) onlyRolledBack() bool {
-	return plan.RolledBackWhole(r.Leaves, func(l *LeafReport) bool { return l.Outcome == RolledBack && l.hasActivity() },
-		func(l *LeafReport) bool { return !l.hasActivity() || l.onlyServedUndo() })
-}
-
-// onlyServedUndo reports whether a leaf without changes has only brought its unit back to another leaf's restored files.
-func (l *LeafReport) onlyServedUndo() bool {
-	return l.Outcome == Settled && len(l.Glyphs) == 0 && l.foundFault
-}
-
-// summary returns the line that sums up the run.
-func (r *Report) summary(out *plan.Printer) string {
-	if !r.isCommitted {
-		return out.Bad("Not finished") + ": the journal could not record all of this run. The next run cleans up first."
-	}
-	if r.Plan.Empty() && slices.ContainsFunc(r.Leaves, (*LeafReport).isBlocked) {
-		return out.Bad("Not applied") + ": nothing was changed."
-	}
-	if r.Plan.Empty() {
-		return out.Bad("Partly applied") + ": everything else is correct."
-	}
-	did := plan.Tally{}
-	for _, l := range r.Leaves {
-		for verb, n := range l.countByVerb() {
-			did[verb] += n
-		}
-	}
-	word, head, outcome := "Applied", out.Good, r.Outcome
-	if r.onlyRolledBack() || len(r.RolledBackFor) > 0 {
-		outcome = RolledBack
-	}
-	switch outcome {
-	case outcomePartial:
-		word, head = "Partly applied", out.Bad
-	case RolledBack:
-		word, head = "Rolled back", out.Bad
-	}
-	if outcome == RolledBack && !r.UndoComplete {
-		word = "Not rolled back"
-	}
-	if r.outcome() == Settled {
-		word = "Applied" // even if the host is worse
-	}
-	text := fmt.Sprintf("%s as revision %d in %s", word, r.Revision, plan.Seconds(r.Elapsed))
-	done, rest := did.Done(), did.Rest()
-	switch {
-	case len(r.RolledBackFor) > 0:
-		text = fmt.Sprintf("%s in %s. This attempt is revision %d, and its rollback %d", word, plan.Seconds(r.Elapsed), r.Revision-1, r.Revision)
-	case outcome == RolledBack: // "as revision 7" would read like "to revision 7"
-		text = fmt.Sprintf("%s in %s. This attempt is revision %d", word, plan.Seconds(r.Elapsed), r.Revision)
-	case done+rest == "":
-	case done == "" && r.changesByProducts():
-		text += ": " + rest
-	case done == "":
-		text += ": nothing changed on the host; " + rest
-	default:
-		text += ": " + strings.TrimSuffix(done+"; "+rest, "; ")
-	}
-	if len(r.Worse) > 0 {
-		text += ". The host is worse than before"
-	} else if len(r.failedEffects()) > 0 && outcome != RolledBack {
-		text += ". Not all of that is in effect"
-	}
-	return head(word) + strings.TrimPrefix(strings.Join(plan.Wrap(text+".", out.Columns(0)), "\n"), word)
-}
-
-// changesByProducts reports whether the plan changes something that no glyph declares, like a package's dependency.
-func (r *Report) changesByProducts() bool {
-	return slices.ContainsFunc(r.Plan.Wave, func(t *port.Turn) bool { return t.Acts }) ||
-		slices.ContainsFunc(r.Plan.View().ByProducts, func(p plan.ByProductView) bool { return p.Op != state.Noop })
-}

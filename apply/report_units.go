@@ -66,8 +66,7 @@ func (r *Report) isClean() bool {
 func (r *Report) unitReports() []UnitReport {
 	list := []UnitReport{}
 	for _, u := range r.Plan.EffectsWith(r.substitutes, r.isEffectApplied) {
-		text := cmp.Or(u.Done, pastTense[u.Do]+": "+strings.ReplaceAll(u.Reason, "; "+port.IfRunning, ""))
-		list = append(list, UnitReport{Unit: u.Unit, Key: string(u.Key), Do: u.Do, Text: text})
+		list = append(list, UnitReport{Unit: u.Unit, Key: string(u.Key), Do: u.Do, Text: doneText(u)})
 	}
 	texts := map[scrolls.Key]string{}
 	undone := r.Plan.EffectsWith(r.substitutes, func(leaf string, u port.UnitEffect, fired bool) bool {
@@ -79,6 +78,27 @@ func (r *Report) unitReports() []UnitReport {
 	})
 	for _, u := range undone {
 		list = append(list, UnitReport{Unit: u.Unit, Key: string(u.Key), Do: u.Do, TakenBack: true, Text: texts[u.Key]})
+	}
+	return list
+}
+
+func doneText(u port.UnitEffect) string {
+	return cmp.Or(u.Done, pastTense[u.Do]+": "+strings.ReplaceAll(u.Reason, "; "+port.IfRunning, ""))
+}
+
+// UnplannedUnits returns the entries of UnitsDone that differ from the plan or ask for the user's action. Unless a leaf has
+// failed, it adds each planned restart or reload that did not take place.
+func (r *Report) UnplannedUnits() []UnitReport {
+	list := slices.DeleteFunc(slices.Clone(r.UnitsDone), func(done UnitReport) bool {
+		return slices.ContainsFunc(r.plannedUnits, func(u port.UnitEffect) bool {
+			return u.Unit == done.Unit && u.Todo == "" && doneText(u) == done.Text
+		})
+	})
+	for _, u := range r.plannedUnits {
+		isReported := slices.ContainsFunc(r.UnitsDone, func(done UnitReport) bool { return done.Unit == u.Unit })
+		if loadsFiles := u.Do == "restart" || u.Do == "reload"; loadsFiles && !isReported && !r.hasTroubledLeaf() {
+			list = append(list, UnitReport{Unit: u.Unit, Key: string(u.Key), Do: u.Do, Text: "the planned " + u.Do + " did not take place"})
+		}
 	}
 	return list
 }

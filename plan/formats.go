@@ -15,7 +15,7 @@ func (p *Plan) HTML(w io.Writer) error {
 	page := markup.Page{Heading: v.heading(plain), Summary: v.summaryLine(plain), OtherText: notes.bodyText(plain), Units: v.Effects}
 	for _, leaf := range v.Leaves {
 		tally := countByVerb(leaf.Changes)
-		shown := markup.Leaf{Path: leaf.Path, IsRemoved: v.hasLeftScroll(leaf), Totals: port.JoinReasons(tally.Todo(), tally.Rest())}
+		shown := markup.Leaf{Path: leaf.Path, Note: v.removalNote(leaf), Totals: port.JoinReasons(tally.Todo(), tally.Rest())}
 		for i, c := range leaf.Changes {
 			verb := VerbOf(c)
 			leaf.Changes[i].Reason = shownReason(c)

@@ -98,7 +98,8 @@ func Make(in Input) (*Plan, error) {
 	if in.Context == nil {
 		in.Context = context.Background()
 	}
-	if in.Scroll == nil {
+	isDestroy := in.Scroll == nil
+	if isDestroy {
 		in.Scroll = &scrolls.Scroll{Policies: in.Policies}
 	}
 	secrets := &in.World.Host.Secrets
@@ -116,7 +117,7 @@ func Make(in Input) (*Plan, error) {
 		head.Source, head.LastSource = in.Source, last.Source
 	}
 	head.Data, head.Reboot = dataViews(in.Scroll), facts.WantsReboot(in.World.Host)
-	head.NotBooted = in.World.Host.IsAhead()
+	head.NotBooted, head.IsDestroy = in.World.Host.IsAhead(), isDestroy
 	in.announceData()
 	if in.Back != nil {
 		head.Back, in.World.RollsBack, in.World.TakenBack = in.Back.Revision, true, in.Back.Since

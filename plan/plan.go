@@ -20,6 +20,8 @@ type Head struct {
 	Host     string `json:"Host"`     // the host's name, for display
 	Revision int    `json:"Revision"` // the current revision; 0 if there is none
 	Back     int    `json:"Back"`     // the target revision of a rollback; 0 for any other run
+	// IsDestroy is true if the plan undoes the scroll, as golem destroy does.
+	IsDestroy bool `json:"IsDestroy,omitempty"`
 	// Source is the scroll's path, and LastSource is the path from which the lineage was last applied. Both are set
 	// only if their directories differ.
 	Source     string `json:"Source"`

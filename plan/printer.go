@@ -38,6 +38,9 @@ func NewPrinter(w io.Writer, style Style) *Printer {
 	}
 }
 
+// IsVerbose reports whether the user asked for every detail.
+func (out *Printer) IsVerbose() bool { return out.style.Verbose }
+
 // Printf writes formatted text without wrapping it.
 func (out *Printer) Printf(format string, args ...any) error {
 	_, err := fmt.Fprintf(out.w, format, args...)

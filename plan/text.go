@@ -87,10 +87,7 @@ func (out *Printer) writeLeaf(b *layout.TextBuffer, v *View, leaf LeafView, unli
 	if len(leaf.Changes) == 0 {
 		return
 	}
-	title := Printable(leaf.Path)
-	if v.hasLeftScroll(leaf) {
-		title += " (no longer in the scroll)"
-	}
+	title := Printable(leaf.Path) + v.removalNote(leaf)
 	if len(leaf.Needs) > 0 {
 		title += fmt.Sprintf(" (needs %s)", Printable(strings.Join(truncateList(leaf.Needs), ", ")))
 	}

@@ -36,9 +36,17 @@ type LeafView struct {
 	InModule bool `json:"InModule,omitempty"`
 }
 
-// hasLeftScroll reports whether the scroll no longer has the leaf. The leaf of the top-level glyphs has the scroll's own name,
-// so it never counts as removed.
-func (v *View) hasLeftScroll(leaf LeafView) bool { return leaf.Gone && leaf.Path != v.Name }
+// removalNote returns the words after a leaf's name that say why all its glyphs go, or "". The leaf of the top-level glyphs has
+// the scroll's own name, so it needs none.
+func (v *View) removalNote(leaf LeafView) string {
+	switch {
+	case !leaf.Gone || leaf.Path == v.Name:
+		return ""
+	case v.IsDestroy:
+		return " (to destroy)"
+	}
+	return " (no longer in the scroll)"
+}
 
 // A ByProductView is the planned change to a by-product, like a package's dependency.
 type ByProductView struct {
@@ -190,7 +198,11 @@ func (v *View) heading(out *Printer) string {
 	if v.Back != 0 {
 		next += fmt.Sprintf(" · rolls back to revision %d", v.Back)
 	}
-	return out.wrapHeading(Printable(fmt.Sprintf("golem plan · %s on %s · %s", v.title(), v.Host, next)), "golem plan")
+	command := "golem plan"
+	if v.IsDestroy {
+		command = "golem destroy"
+	}
+	return out.wrapHeading(Printable(fmt.Sprintf("%s · %s on %s · %s", command, v.title(), v.Host, next)), command)
 }
 
 func (v *View) summaryLine(out *Printer) string {

@@ -43,7 +43,30 @@ func mixedRun(t *testing.T) *apply.Report {
 }
 
 // tookTime is how a report tells how long a run took.
-var tookTime = regexp.MustCompile(`(?m)(as revision \d+ in |^Rolled back in )\d[\d.hms]*s`)
+var tookTime = regexp.MustCompile(`(?m)(as revision \d+ in |^(?:Rolled back|Not applied) in )\d[\d.hms]*s`)
+
+func TestAReportListsOnlyTheUnitsThatDifferFromThePlan(t *testing.T) {
+	h := applytest.NewUnitHost(t)
+	h.Ctl("start", "docker.service")
+	scroll := func(content string) *scrolls.Scroll {
+		return applytest.ScrollOf(applytest.LeafOf("units", applytest.FileGlyph("/etc/daemon.json", content),
+			applytest.Service("docker", "reload_on", []any{"file:/etc/daemon.json"})))
+	}
+	r := h.MustApply(t, scroll("1"))
+	if len(r.UnitsDone) != 1 || len(r.UnplannedUnits()) != 0 {
+		t.Errorf("of %+v, these differ from the plan: %+v", r.UnitsDone, r.UnplannedUnits())
+	}
+	r, err := h.ApplyAs(t.Context(), apply.Options{Scroll: scroll("2"), Lineage: "run", Approve: func(*plan.Plan) (bool, error) {
+		h.Ctl("stop", "docker.service")
+		return true, nil
+	}}, nil)
+	if got := r.UnplannedUnits(); err != nil || len(got) != 1 || got[0].Text != "the planned reload did not take place" {
+		t.Errorf("a unit that has stopped meanwhile is reported as %+v; the error is %v", got, err)
+	}
+	if r = mixedRun(t); len(r.UnplannedUnits()) != len(r.UnitsDone) {
+		t.Errorf("of the undone %+v, only these are listed: %+v", r.UnitsDone, r.UnplannedUnits())
+	}
+}
 
 func TestTheReportsTextAtSeveralWidths(t *testing.T) {
 	r := mixedRun(t)
@@ -136,7 +159,9 @@ func TestTheReportCountsEachGlyphOnce(t *testing.T) {
 	}
 }
 
-const report80 = `done         good:    1 created; 1 already correct
+const report80 = `Partly applied as revision 2 in TIME.
+
+done         good:    1 created; 1 already correct
 rolled back  failing: it failed; its changes were undone (2 attempts)
              fail.service: fake: cannot bind to port 80
              start fail.service: it failed (result exit-code, exit status 1)
@@ -157,15 +182,17 @@ half done    kept:    it failed; what it had done stays: 12 created
              failed       service:false.service
              not reached  file:/etc/three
 unchanged    2 glyphs in 1 other leaf
+
 Units
   web.service    stopped, then started again: failing was rolled back
   plain.service  started, then stopped again: failing was rolled back
   fail.service   start failed; it is as it was before this run
   false.service  start failed; it is as it was before this run
-Partly applied as revision 2 in TIME: 13 created; 1 already correct.
 `
 
-const report120 = `done         good:    1 created; 1 already correct
+const report120 = `Partly applied as revision 2 in TIME.
+
+done         good:    1 created; 1 already correct
 rolled back  failing: it failed; its changes were undone (2 attempts)
              fail.service: fake: cannot bind to port 80
              start fail.service: it failed (result exit-code, exit status 1)
@@ -183,12 +210,12 @@ half done    kept:    it failed; what it had done stays: 12 created
              failed       service:false.service
              not reached  file:/etc/three
 unchanged    2 glyphs in 1 other leaf
+
 Units
   web.service    stopped, then started again: failing was rolled back
   plain.service  started, then stopped again: failing was rolled back
   fail.service   start failed; it is as it was before this run
   false.service  start failed; it is as it was before this run
-Partly applied as revision 2 in TIME: 13 created; 1 already correct.
 `
 
 // TestTheReportNamesUnitsThatWereReloadedForARolledBackLeaf: what runs was made to read new files, and then the old

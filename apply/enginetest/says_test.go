@@ -145,7 +145,9 @@ func (h *wholeHost) ended(out *plan.Printer, report *apply.Report, err error) er
 	case err != nil:
 		return say("golem: ", err.Error())
 	case report.Ran():
-		return report.Text(out)
+		short := *report
+		short.UnitsDone = report.UnplannedUnits()
+		return short.Text(out)
 	}
 	return report.Plan.Text(out)
 }

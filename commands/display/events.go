@@ -46,6 +46,8 @@ type Options struct {
 	JSON       bool
 	// OmitPlan prints the report without the plan before it. A run that cannot begin has only its plan to show.
 	OmitPlan bool
+	// FollowsPlan is set if the controller of --on has shown the plan.
+	FollowsPlan bool
 }
 
 // New returns the display of one run.
@@ -207,7 +209,7 @@ func (w *Run) ShowReport(r *apply.Report) error {
 	if err != nil {
 		return err
 	}
-	if w.planShown && !w.OmitPlan {
+	if hasPlan := w.FollowsPlan || (w.planShown && !w.OmitPlan); hasPlan && !w.Printer().IsVerbose() {
 		r = withoutRepeats(r)
 	}
 	return r.Text(w.Printer())

@@ -18,7 +18,7 @@ func TestAReportDoesNotRepeatTheAdviceOfItsPlan(t *testing.T) {
 	}
 	r.Plan.NotInEffect = []effect.Finding{ignored, {Key: "file:/b", Reason: "b reads /b. Run: x", Fix: "x"}}
 	want := []effect.Finding{
-		{Key: "file:/a", Reason: "As the plan above says."},
+		{Key: "file:/a", Reason: "This change is not in effect. The plan above says why, and what to do."},
 		{Key: "file:/b", Reason: "b reads /b, but was not reloaded afterwards. The plan above says what to do."},
 		late,
 	}

@@ -121,6 +121,14 @@ func (c Command) argv() []scrolls.ExactText {
 	return toExactTexts(line)
 }
 
+// question asks for the approval of the plans of some hosts, like "3 hosts" or "web1".
+func (c Command) question(hosts string) string {
+	if c.direction() == rollout.Destroy {
+		return "Destroy all of this on " + hosts + "?"
+	}
+	return "Apply these changes to " + hosts + "?"
+}
+
 func (c Command) direction() rollout.Direction {
 	switch {
 	case !c.IsUndo:

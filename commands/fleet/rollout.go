@@ -168,7 +168,7 @@ func (f *Fleet) askApproval(ctx context.Context, batches [][]*hostRun, hosts int
 	if err := newOverview(f).showPauses(); err != nil {
 		return err
 	}
-	question := fmt.Sprintf("Apply these changes to %s?", plan.Count(hosts, "host", "hosts"))
+	question := f.Command.question(plan.Count(hosts, "host", "hosts"))
 	if hosts == 0 {
 		question = "Bring back " + abbreviateNames(filter(f.hosts, f.willReturn)) + "?"
 	}

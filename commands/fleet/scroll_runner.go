@@ -205,7 +205,7 @@ func (r scrollRunner) approveNewPlan(ctx context.Context, t *target, hasWaited b
 	if f.Command.Unattended {
 		return nil
 	}
-	yes, err := f.Screen.Ask(ctx, fmt.Sprintf("Apply these changes to %s?", plan.Printable(t.Name)))
+	yes, err := f.Screen.Ask(ctx, f.Command.question(plan.Printable(t.Name)))
 	if err == nil && !yes {
 		return DeclinedError(t.name())
 	}

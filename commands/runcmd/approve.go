@@ -97,13 +97,21 @@ func (a *approval) showAndAsk(ctx context.Context, p *plan.Plan) (bool, error) {
 	if !a.env.UI.CanAsk() {
 		return false, ui.ErrNoTerminal
 	}
-	question := "Apply these changes?"
-	if p.Empty() {
-		question = "Reboot this host?"
-	}
-	yes, err := a.env.UI.Ask(ctx, question)
+	yes, err := a.env.UI.Ask(ctx, questionFor(p))
 	a.events.WasPrompted = true
 	return yes, err
+}
+
+func questionFor(p *plan.Plan) string {
+	switch {
+	case p.Empty():
+		return "Reboot this host?"
+	case p.IsDestroy && p.LeftOut != nil:
+		return "Destroy this part of " + plan.Printable(p.Name) + "?"
+	case p.IsDestroy:
+		return "Destroy " + plan.Printable(p.Name) + "?"
+	}
+	return "Apply these changes?"
 }
 
 // compareWithShown reports whether the user has approved p together with the plans of this host's other scrolls. It names the

@@ -95,7 +95,11 @@ func (run *severalRun) askOnce(ctx context.Context, opts *runOptions) error {
 	if !run.env.UI.CanAsk() {
 		return ui.ErrNoTerminal
 	}
-	yes, err := run.env.UI.Ask(ctx, "Apply these changes?")
+	question := "Apply these changes?"
+	if opts.destroy {
+		question = "Destroy all of this?"
+	}
+	yes, err := run.env.UI.Ask(ctx, question)
 	if err == nil && !yes {
 		return apply.ErrDeclined
 	}

@@ -105,3 +105,13 @@ func TestAFailedRunOfANewScrollMarksNoOtherScrollAsFailed(t *testing.T) {
 		t.Errorf("the rows are %q, want %s", got, want)
 	}
 }
+
+func TestTheStateOfAScrollNamesEachKindOfItsProblems(t *testing.T) {
+	h := &Host{Scrolls: []Scroll{{Name: "web"}}}
+	for _, kind := range []ProblemKind{Check, Unit, Drift} {
+		h.AddProblem(kind, "web", "", "")
+	}
+	if got, want := h.rows()[0].cells[1], "check, unit, drift"; got != want {
+		t.Errorf("the state is %q, want %q", got, want)
+	}
+}

@@ -143,7 +143,7 @@ func (u *UI) NewDisplay(quiet, asJSON bool) *display.Run {
 	o := display.Options{Out: u.Stdout, Printer: u.Printer, Warn: func(text string) { u.Warn("golem: ", text) }, Quiet: quiet, JSON: asJSON}
 	if j := u.Job; j != nil && !j.StreamStdout { // the controller shows the progress of all hosts together
 		o.Log, o.OnActivity, o.Warn = j.LogLine, j.SendActivity, func(string) {}
-		o.OmitPlan = j.OmitPlan
+		o.OmitPlan, o.FollowsPlan = j.OmitPlan, j.ApprovedPlan != nil
 		j.SendEventLog = j.SendEventLog || (j.SendProgress && u.Verbose) // the log has the commands' output
 	}
 	return display.New(o)

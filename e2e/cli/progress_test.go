@@ -163,13 +163,14 @@ func gone(b *harness.Box, name string) {
 	}
 }
 
-const liveReport = `done         first: 2 created
+const liveReport = `Partly applied as revision 2 in TIME
+
+done         first: 2 created
 rolled back  a-leaf-with-a-rather-long-name: it failed; its changes were undone
              (2 attempts)
              check command: run sh: exit status 1
              rolled back  file:/etc/c
-unchanged    1 glyph in 1 other leaf
-Partly applied as revision 2 in TIME: 2 created.`
+unchanged    1 glyph in 1 other leaf`
 
 func TestALeafsLineIsDrawnInPlaceAndGoes(t *testing.T) {
 	t.Parallel()

@@ -58,7 +58,9 @@ func testARowSurvivesEveryChange(t *testing.T, h dbHost) {
 	harness.Says(t, h.Apply().Stdout, "No changes.")
 
 	h.scroll(shopScroll("next", "second", ""))
-	harness.SaysAll(t, h.Apply().Stdout, "change sets the password", h.of("change owner shop → next", "1 changed"))
+	said := h.Apply().Stdout
+	harness.SaysAll(t, said, "change sets the password", h.of("change owner shop → next", "1 changed"))
+	harness.Hides(t, "(secret)", said) // that line stands for a hidden diff, and a user has none
 	hasRow("second")
 	h.mayNot("shop", "first", "shop", "SELECT 1")
 

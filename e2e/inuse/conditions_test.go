@@ -111,7 +111,7 @@ scroll "other" {
   file "/etc/made/for/it" { content = "a" }
 }`)
 	m.Apply()
-	said := m.Golem(3, machine.DestroySite...).Stdout
+	said := m.Golem(3, append([]string{"--verbose"}, machine.DestroySite...)...).Stdout
 	m.Is("daemon.service active")
 	harness.Says(t, said, "stop daemon.service")
 	harness.Hides(t, "stopped: its package is removed", said)

@@ -32,7 +32,7 @@ func TestTheTutorialWorksAsPasted(t *testing.T) {
 	harness.Says(t, m.Page(8080), "<h1>Welcome to ")
 	paste(m, p.snippet("rollback"))
 	harness.Says(t, m.Page(8080), "<h1>Hello from ")
-	harness.SaysAll(t, paste(m, p.snippet("destroy")), "- service:nginx.service stops its package is removed", "site: 3 removed Units")
+	harness.SaysAll(t, paste(m, p.snippet("destroy")), "- service:nginx.service stops its package is removed", "Destroyed as revision", ": 4 removed.")
 
 	// This snippet comes early, so that the comparison covers it: the certificate's key outlives a destroy of the modules.
 	harness.SaysAll(t, paste(m, p.snippet("try")), "cron.service", "Applied as revision 1")

@@ -85,7 +85,7 @@ func TestRestoredDataIsMigratedButNotByTheTimerAndTheGuidesWaysBackWork(t *testi
 	harness.Says(t, said, "so --no-repeat does not migrate shop")
 	harness.Hides(t, "The key for secrets changed", said)
 	wantOutput(prod, listColumns, "id\n")
-	harness.Says(t, oneLine(prod.Apply().Stdout), "shop.service restarted")
+	harness.Says(t, oneLine(prod.Apply("--verbose").Stdout), "shop.service restarted")
 	wantOutput(prod, listColumns, "id tel\n")
 	harness.Says(t, timer(0), "No changes")
 

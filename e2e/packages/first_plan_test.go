@@ -165,7 +165,7 @@ func testADestroyAdvisesNoCommandThatCannotRun(t *testing.T, m *machine.Machine)
 		handler("program", `["compile-table"]`) + handler("file", `["cat", "/etc/table"]`) + handler("stays", `["sync"]`))
 	m.Apply()
 	said := m.Destroy().Stdout
-	advice := regexp.MustCompile(`command:\w+ +(This command is removed|As the plan above says)`).FindAllString(said, -1)
+	advice := regexp.MustCompile(`command:\w+ +(This command is removed|This change is not in effect)`).FindAllString(said, -1)
 	if len(advice) != 2 || strings.Count(strings.Join(advice, ""), "stays") != 2 {
 		t.Errorf("the plan and the report must advise only command:stays:\n%s", said)
 	}

@@ -76,7 +76,7 @@ func testRestarts(t *testing.T, m *machine.Machine) {
 	m.Repo(library("2"), daemon("app", "2", "echo start >>/run/app.starts\n"+serves("app", "2")))
 	user, docker, other := m.PID("user.service"), m.PID("docker.service"), m.PID("other.service")
 
-	plan, report, _ := strings.Cut(patch(m, 0), "\nPlan: ")
+	plan, report, _ := strings.Cut(patch(m, 0, "--verbose"), "\nPlan: ")
 	harness.SaysAll(t, plan, "restart user.service it uses /usr/lib/libtoy.so", "a restart would end containers")
 	harness.SaysAll(t, report, "user.service restarted", "docker.service: not restarted", "app.service restarted by its package")
 	runsVersion(m, "app", "2")

@@ -200,7 +200,7 @@ func testLeftStopped(t *testing.T, m *machine.Machine) {
 	byHand(m, "install worker")
 	withService(t, m, "fan.service", "ExecStart=/usr/bin/worker")
 	m.Repo(worker("2", worksOn))
-	harness.SaysAll(t, patch(m, 0), "restart fan.service", "fan.service restarted")
+	harness.SaysAll(t, patch(m, 0, "--verbose"), "restart fan.service", "fan.service restarted")
 	m.Is("fan.service active")
 }
 
@@ -211,6 +211,6 @@ func testReloadOnTheWayBack(t *testing.T, m *machine.Machine) {
 	withService(t, m, "proxy.service", "ExecStart=/bin/sleep infinity\nExecReload=/bin/cp /etc/proxy/site /run/proxy.site")
 	m.Repo(with(release("site", "2"), func(p *machine.Package) { p.Postinst = "echo off >/etc/proxy/site; systemctl reload proxy\n" }))
 	patch(m, 0)
-	harness.SaysAll(t, unpatch(m, 0), "reload proxy.service", "proxy.service reloaded")
+	harness.SaysAll(t, unpatch(m, 0, "--verbose"), "reload proxy.service", "proxy.service reloaded")
 	m.Holds("/run/proxy.site", "on\n")
 }

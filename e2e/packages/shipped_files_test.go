@@ -84,7 +84,7 @@ func TestARestartTellsWhatIsBoundToIt(t *testing.T) {
 	for _, unit := range []string{"x", "part", "needs"} {
 		harness.Says(t, plan, "restart "+unit+".service")
 	}
-	report := m.Apply().Stdout
+	report := m.Apply("--verbose").Stdout
 	for _, unit := range []string{"x", "part", "needs"} {
 		harness.Says(t, report, unit+".service restarted:")
 	}

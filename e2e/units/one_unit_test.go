@@ -82,7 +82,7 @@ func unitComesUpByItself(t *testing.T, m *machine.Machine) {
 		m.Apply()
 		m.Must("systemctl", "stop", unit)
 		m.Declare(scroll + fmt.Sprintf("file \"/etc/after\" { content = %q }\n", unit))
-		a := m.Run(append([]string{"golem"}, machine.ApplySite...)...)
+		a := m.Run(append([]string{"golem", "--verbose"}, machine.ApplySite...)...)
 		if a.Code != 0 {
 			t.Errorf("exit %d\n%s%s", a.Code, a.Stdout, a.Stderr)
 		}

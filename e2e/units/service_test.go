@@ -21,7 +21,7 @@ func TestFoundRunningIsLeftRunning(t *testing.T) {
 	m.Apply()
 	m.Declare("")
 	harness.Says(t, m.Plan(), "forget runs.service it was running before golem; left as it is")
-	harness.Says(t, m.Apply().Stdout, "runs.service forgotten: it was running before golem; left as it is")
+	harness.Says(t, m.Apply("--verbose").Stdout, "runs.service forgotten: it was running before golem; left as it is")
 	if got := m.PID("runs"); got != pid {
 		t.Errorf("it was started anew: %s, before %s", got, pid)
 	}
@@ -44,7 +44,7 @@ func TestStartedByGolemIsStoppedAgain(t *testing.T) {
 	text := m.Plan()
 	harness.Says(t, text, "service:rests.service stop stopped again, as golem found it")
 	harness.Says(t, text, "stop rests.service started by golem in revision 1")
-	text = m.Apply().Stdout
+	text = m.Apply("--verbose").Stdout
 	harness.Says(t, text, "rests.service restored: stopped again, as golem found it")
 	harness.Says(t, text, "broken.service restored: stopped again, as golem found it")
 	m.Is("rests.service inactive", "broken.service inactive")
@@ -140,7 +140,7 @@ func TestStoppedByGolemIsNotStartedOnTheWayOut(t *testing.T) {
 	m.Declare(`service "runs" { state = "running" }`)
 	m.Apply()
 	m.Declare("")
-	harness.Says(t, m.Apply().Stdout, "runs.service forgotten: it was running before golem; left as it is")
+	harness.Says(t, m.Apply("--verbose").Stdout, "runs.service forgotten: it was running before golem; left as it is")
 	m.Same("declared running and undeclared", before)
 }
 
@@ -172,7 +172,7 @@ func TestNoStateOnlyReloadsARunningUnit(t *testing.T) {
 	}
 	m.Declare(scroll("1"))
 	harness.Says(t, m.Plan(), "reload runs.service file:/etc/both.conf changes")
-	harness.Says(t, m.Apply().Stdout, "runs.service reloaded: file:/etc/both.conf changes")
+	harness.Says(t, m.Apply("--verbose").Stdout, "runs.service reloaded: file:/etc/both.conf changes")
 	m.Declare(scroll("2"))
 	m.Apply()
 	if got := m.Read("/run/runs.reloads"); got != "reloaded\nreloaded\n" {

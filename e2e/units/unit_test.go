@@ -213,7 +213,7 @@ func TestAServicesClientIsNotCutOffByUndeclaringIt(t *testing.T) {
 	harness.Says(t, m.Apply().Stdout, "1 already correct")
 	alive("declared")
 	m.Declare("")
-	harness.Says(t, m.Apply().Stdout, "ssh.service forgotten: it was running before golem; left as it is")
+	harness.Says(t, m.Apply("--verbose").Stdout, "ssh.service forgotten: it was running before golem; left as it is")
 	alive("undeclared")
 	if got := m.PID("ssh"); got != pid {
 		t.Errorf("it was started anew: %s, before %s", got, pid)
@@ -296,7 +296,7 @@ func TestWhatStartsAndStopsWithAUnitIsNamedAndGivenBack(t *testing.T) {
 	m.Golem(0, "plan", "--detailed-exitcode", machine.Site)
 	m.Declare("")
 	harness.Says(t, m.Plan(), "stop helper.service started with service:front.service, and nothing needs it any more")
-	harness.Says(t, m.Apply().Stdout, "helper.service stopped: started with service:front.service")
+	harness.Says(t, m.Apply("--verbose").Stdout, "helper.service stopped: started with service:front.service")
 	m.Is("helper.service inactive", "deep.service inactive", "rival.service inactive")
 	m.Must("systemctl", "start", "rival") // stopped by golem: that is not given back
 	m.Same("undeclared", before)

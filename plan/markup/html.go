@@ -49,7 +49,7 @@ type Page struct {
 // A Leaf is one leaf of a Page.
 type Leaf struct {
 	Path      string
-	IsRemoved bool   // the leaf is no longer in the scroll
+	Note string // follows the path, like " (to destroy)"
 	Totals    string // like "1 to create, 2 to stop"
 	Changes   []Change
 }
@@ -108,11 +108,7 @@ func writeLeaf(b *strings.Builder, leaf Leaf, many bool) {
 	if len(leaf.Changes) == 0 {
 		return
 	}
-	gone := ""
-	if leaf.IsRemoved {
-		gone = " (no longer in the scroll)"
-	}
-	fmt.Fprintf(b, "<details open><summary><b>%s</b>%s <span class=\"pale\">%s</span></summary>\n", escapeHTML(leaf.Path), gone, escapeHTML(leaf.Totals))
+	fmt.Fprintf(b, "<details open><summary><b>%s</b>%s <span class=\"pale\">%s</span></summary>\n", escapeHTML(leaf.Path), escapeHTML(leaf.Note), escapeHTML(leaf.Totals))
 	for _, c := range leaf.Changes {
 		class := symbolClass(c.Symbol)
 		head := fmt.Sprintf("<span class=\"%s\">%s</span> <span class=\"key\">%s</span> <span class=\"%s\">%s</span> <span class=\"pale\">%s</span>",

@@ -187,7 +187,7 @@ func links(ts *testscript.TestScript, neg bool, args []string) {
 }
 
 // TookTime is how a report tells how long a run took.
-var TookTime = regexp.MustCompile(`(as revision \d+ in )[\d.hms]+`)
+var TookTime = regexp.MustCompile(`(as revision \d+ in |Not applied in )[\d.hms]+`)
 
 // untimed FILE writes what the last command printed, without how long it took.
 func saidUntimed(ts *testscript.TestScript, neg bool, args []string) {

@@ -6,7 +6,7 @@ import (
 )
 
 // undoneWords are the words with which a report calls a leaf or a run undone.
-var undoneWords = regexp.MustCompile(`(?m)^(rolled back|Rolled back|done|Applied)|its changes were undone`)
+var undoneWords = regexp.MustCompile(`(?m)^(rolled back|Rolled back|done|Applied|Destroyed)|its changes were undone`)
 
 // NotCalledUndone wants a report that names a leftover, and has no word of success.
 func NotCalledUndone(t testing.TB, report, leftover string) {

@@ -20,6 +20,7 @@ var pastOf = map[string]string{
 }
 
 var (
+	planHeading = regexp.MustCompile(`\ngolem (plan|destroy) · `)
 	plannedLine = regexp.MustCompile(`(?m)^  [-+~!·] ([a-z_]+:.*?)  +([a-z]+)(?: +(.*))?$`)
 	enactedLine = regexp.MustCompile(`(?m)^\S.*?: ([a-z]+) ([a-z_]+:.*)$`)
 	// unlistedLine matches the counts of the changes in modules that a plan does not name.
@@ -35,8 +36,8 @@ func Disagreements(output string) (all []string) {
 	if !strings.Contains(report, ": started") {
 		return nil
 	}
-	if own, laterScrolls, found := strings.Cut(report, "\ngolem plan · "); found && strings.Contains(own, ": started") {
-		report, all = own, Disagreements(laterScrolls)
+	if parts := planHeading.Split(report, 2); len(parts) == 2 && strings.Contains(parts[0], ": started") {
+		report, all = parts[0], Disagreements(parts[1])
 	}
 	unlisted := countUnlisted(plan)
 	plan, _, _ = strings.Cut(plan, "\nDependencies ")

@@ -219,7 +219,9 @@ func TestAServiceGlyphWithOnlyAUnitNameChangesNothing(t *testing.T) {
 	was := h.Print()
 	r := h.Declare(applytest.Service("docker"), applytest.Service("web"))
 	h.Same("declared", was)
-	applytest.Says(t, applytest.PlanText(t, r.Plan), "no state is declared; left as it is")
+	if text := applytest.PlanText(t, r.Plan); !strings.Contains(text, "  record\n") {
+		t.Errorf("a unit without a declared state has a reason:\n%s", text)
+	}
 	r = h.Declare()
 	h.Same("undeclared", was)
 	applytest.Says(t, applytest.PlanText(t, r.Plan), "no state was declared; left as it is")
