@@ -157,6 +157,15 @@ func schemaCommand() *command.Spec {
 	}
 }
 
+// cutHelpsAllFlag takes --all out of a call of golem's own help. As a flag of the root, it would hide that of other commands.
+func cutHelpsAllFlag(args []string) (rest []string, found bool) {
+	rest = slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return arg == "--all" })
+	if peekCommandName(rest) == "help" || slices.Equal(rest, []string{"--help"}) || slices.Equal(rest, []string{"-h"}) {
+		return rest, len(rest) < len(args)
+	}
+	return args, false
+}
+
 // showHelp runs golem help COMMAND as golem COMMAND --help.
 func (a *app) showHelp(words []string) error {
 	root := a.newRoot("") // build a new root command: a.root has already parsed its arguments

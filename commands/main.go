@@ -114,14 +114,17 @@ type app struct {
 	args    []string     // without the program's name
 	helpErr error        // set if --help was asked for an unknown command
 
+	showsFullHelp bool // golem help --all
+
 	// runOverride, if set, runs in place of the command once the host is open. See server.Look.
 	runOverride command.RunFunc
 }
 
 func (a *app) run(ctx context.Context, args []string) error {
 	first := min(1, len(args))
-	root := a.newRoot(peekCommandName(args[first:]))
-	a.args = moveFlagsAfterCommand(root, args[first:])
+	a.args, a.showsFullHelp = cutHelpsAllFlag(args[first:])
+	root := a.newRoot(peekCommandName(a.args))
+	a.args = moveFlagsAfterCommand(root, a.args)
 	err := root.Run(ctx, slices.Concat(args[:first], a.args))
 	return cmp.Or(err, a.helpErr)
 }
@@ -173,5 +176,8 @@ func (a *app) newRoot(only string) *cli.Command {
 	a.handleUsageErrors(root)
 	help.AddExamples(root, root.Name)
 	root.Description = help.About
+	if !a.showsFullHelp {
+		help.Shorten(root)
+	}
 	return root
 }

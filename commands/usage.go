@@ -33,6 +33,9 @@ func (a *app) handleUsageErrors(c *cli.Command) {
 	}
 }
 
+const backupHint = "golem restic backs up the host's data (see golem explain backup); golem state backup copies the journal; " +
+	"golem backups lists the files that golem saved before it replaced them"
+
 // foreignCommandHints maps commands of other tools, mostly terraform's, to golem's equivalent.
 func foreignCommandHints() map[string]string {
 	return map[string]string{
@@ -54,6 +57,7 @@ func foreignCommandHints() map[string]string {
 		"golem list":         "golem state list shows the keys that golem manages",
 		"golem lint":         "golem validate checks a scroll, golem fmt --check its format",
 		"golem doctor":       "golem state check verifies the journal",
+		"golem backup":       backupHint,
 		"golem restore":      "golem backups restore ID",
 		"golem modules":      "golem add lists the modules that come with golem; golem graph draws those of a scroll",
 		"golem providers":    "all kinds are built in; golem explain lists them",

@@ -54,7 +54,12 @@ type UsageError struct{ Command, Message string }
 func (e *UsageError) Error() string { return e.Message }
 
 // Hint points to the command's help.
-func (e *UsageError) Hint() string { return e.Command + " --help lists what there is" }
+func (e *UsageError) Hint() string {
+	if e.Command == "golem" {
+		return "golem help --all lists what there is"
+	}
+	return e.Command + " --help lists what there is"
+}
 
 // Usagef returns a UsageError for c.
 func Usagef(c *cli.Command, format string, args ...any) *UsageError {

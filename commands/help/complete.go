@@ -27,6 +27,7 @@ type Completion struct{ Word, Description string }
 
 // A commandLine is the parsed state of a partly typed command line.
 type commandLine struct {
+	isHelp bool // the line begins with golem help
 	command     *cli.Command
 	flags       []cli.Flag // the flags of the current subcommand and its parents
 	flagValues  map[string]string
@@ -103,6 +104,7 @@ func (t *commandLine) consume(word string) {
 			t.pendingFlag = name
 		}
 	case word == "help" && len(t.args) == 0 && t.command.Root() == t.command: // complete "help X" like "X"
+		t.isHelp = true
 	case len(t.args) == 0 && t.command.Command(word) != nil:
 		t.command = t.command.Command(word)
 		t.flags = append(slices.Clone(t.command.Flags), t.flags...)
@@ -120,6 +122,9 @@ func (t *commandLine) candidates(last string) []Completion {
 	case strings.HasPrefix(last, "-") && !t.flagsEnded:
 		for _, f := range relevantFlags("golem "+t.command.Name, t.flags) {
 			all = append(all, Completion{"--" + f.Names()[0], strings.ReplaceAll(f.(cli.DocGenerationFlag).GetUsage(), "`", "")})
+		}
+		if t.isHelp && t.command.Root() == t.command {
+			all = append(all, Completion{"--all", "list all commands and options"})
 		}
 		return append(all, Completion{"--help", "show help"})
 	case len(t.args) > 0 || len(t.command.Commands) == 0:

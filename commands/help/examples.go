@@ -207,7 +207,7 @@ func withExamples(template string) string {
 	const commands = ".VisibleCommands}}\n\nCOMMANDS"
 	switch template {
 	case cli.RootCommandHelpTemplate:
-		return strings.Replace(before(commands), "\n\nCOMMANDS:{{template \"visibleCommandCategoryTemplate\" .}}", groupsTemplate, 1)
+		return strings.Replace(before(commands), "\n\nCOMMANDS:{{template \"visibleCommandCategoryTemplate\" .}}", groupsTemplate, 1) + shortHelpTemplate
 	case cli.SubcommandHelpTemplate:
 		return before(commands)
 	}

@@ -77,6 +77,9 @@ func (d templateCommand) FlagGroups() []flagGroup {
 		heading = "GLOBAL OPTIONS"
 	}
 	take(heading, append(slices.Clone(daily), "help"))
+	if d.IsShort() {
+		return groups
+	}
 	for _, purpose := range flagPurposes {
 		take(purpose.heading, purpose.flags)
 	}

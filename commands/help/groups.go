@@ -14,6 +14,15 @@ it, and keeps each original for the undo. To begin: golem explain tutorial`
 // groupsTemplate replaces urfave/cli's list of commands, which can only sort groups alphabetically.
 const groupsTemplate = "{{range .CommandGroups}}\n\n{{.Heading}}:{{range .Commands}}\n   {{printf \"%-10s\" .Name}}  {{.Usage}}{{end}}{{end}}"
 
+// shortHelpTemplate ends the short help.
+const shortHelpTemplate = "{{if .IsShort}}\ngolem help COMMAND explains one command.\ngolem help --all lists all commands and options.\n{{end}}"
+
+// Shorten limits the help of the root command to the daily commands and flags. Call it after AddExamples.
+func Shorten(root *cli.Command) { root.Metadata["isShort"] = true }
+
+// IsShort reports whether the command was passed to Shorten.
+func (d templateCommand) IsShort() bool { return d.Metadata["isShort"] == true }
+
 type commandGroup struct {
 	Heading  string
 	Commands []*cli.Command
@@ -32,8 +41,12 @@ func (d templateCommand) CommandGroups() []commandGroup {
 		}
 		return group
 	}
+	daily := take("DAILY COMMANDS", "plan", "apply", "status", "rollback", "upgrade")
+	if d.IsShort() {
+		return []commandGroup{daily, take("MORE COMMANDS", "new", "explain", "destroy", "history")}
+	}
 	groups := []commandGroup{
-		take("DAILY COMMANDS", "plan", "apply", "status", "rollback", "upgrade"),
+		daily,
 		take("COMMANDS FOR MANY HOSTS", "hosts", "exec"),
 		take("COMMANDS TO WRITE A SCROLL", "new", "add", "adopt", "explain", "validate", "test", "fmt", "console", "vars"),
 		take("COMMANDS TO UNDO AND TO STAY SAFE", "destroy", "try", "pause", "resume", "confirm", "recover", "backups", "restic"),

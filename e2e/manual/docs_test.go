@@ -128,13 +128,17 @@ func TestEveryHCLBlockInThePagesIsFormatted(t *testing.T) {
 	}
 }
 
-// helpOf is what a command's --help says; "" for golem's own.
+// helpOf is what a command's --help says; "" for golem's own, in full.
 func helpOf(t *testing.T, name string) string {
 	t.Helper()
 	if said, ok := helps.Load(name); ok {
 		return said.(string)
 	}
-	said := harness.Call{}.Must(t, 0, append(strings.Fields(name), "--help")...).Stdout
+	args := append(strings.Fields(name), "--help")
+	if name == "" {
+		args = []string{"help", "--all"}
+	}
+	said := harness.Call{}.Must(t, 0, args...).Stdout
 	helps.Store(name, said)
 	return said
 }

@@ -35,6 +35,24 @@ func TestHelpSaysWhatAScrollIsAndListsTheDailyCommandsFirst(t *testing.T) {
 	harness.SaysAll(t, lists[len(lists)-1], "OTHER COMMANDS: schema", "version say")
 }
 
+func TestTheFirstHelpHasOnlyTheDailyCommandsAndFlags(t *testing.T) {
+	for _, args := range [][]string{nil, {"--help"}, {"help"}} {
+		said := harness.Call{}.Must(t, 0, args...).Stdout
+		var names []string
+		for _, m := range regexp.MustCompile(`(?m)^   (--[a-z]+|[a-z]+  )`).FindAllStringSubmatch(said, -1) {
+			names = append(names, strings.TrimSpace(m[1]))
+		}
+		const want = "plan apply status rollback upgrade new explain destroy history --on --sudo --var --help"
+		if got := strings.Join(names, " "); got != want {
+			t.Errorf("golem %v lists %q, want %q", args, got, want)
+		}
+		harness.Says(t, said, "golem help --all lists all commands and options.")
+	}
+	harness.SaysAll(t, harness.Call{}.Must(t, 0, "--help", "--all").Stdout, "OTHER COMMANDS:", "--lock-timeout")
+	harness.Says(t, harness.Call{}.Must(t, 0, "complete", "--", "help", "--a").Stdout, "--all")
+	harness.Says(t, harness.Call{}.Must(t, 0, "complete", "--", "gr").Stdout, "graph")
+}
+
 var flagList = regexp.MustCompile(`(?m)^([A-Z ]*OPTIONS[A-Z ]*):\n((?:.+\n)+)`)
 
 func TestHelpShowsAFewDailyFlagsFirstAndGroupsTheRestByPurpose(t *testing.T) {
