@@ -62,7 +62,7 @@ var (
 		"timestamp":       notRepeatableHint,
 		"plantimestamp":   notRepeatableHint,
 		"uuid":            notRepeatableHint + " uuidv5 makes the same one of a name each time.",
-		"bcrypt":          notRepeatableHint,
+		"bcrypt":          notRepeatableHint + " For a password file, see golem explain htpasswd.",
 		"base64gzip":      "Compressed bytes could differ between versions of golem. Use the source argument of a file.",
 		"base64gunzip":    "A file's source takes a file as it is, and an archive unpacks one.",
 		"abspath":         localPathHint,

@@ -38,7 +38,7 @@ var All = [...]Equivalent{
 	{"dir folder mkdir", `Use a directory: directory "/srv/app" { mode = "0750" }.`, "directory"},
 	{"tidy", `Use a file with ensure = "absent"; its path may have wildcards.`, "file"},
 	{"lineinfile file_line", "Use a line, with the path of the file and the line; match finds the line to replace.", "line"},
-	{"blockinfile concat concat_fragment assemble", "Use a region, with the path of the file and the content.", "region"},
+	{"blockinfile block concat concat_fragment assemble", "Use a region, with the path of the file and the content.", "region"},
 	{"replace", "Use a line with a match, or an entry, which changes one setting of a file.", "line"},
 	{"ini ini_file ini_setting augeas", "Use an entry, with the path of the file, the key and the value.", "entry"},
 	{"json json_file json_patch yaml yedit toml", "Use an entry, with the path of the file, the key as a list of names, and the value.", "entry"},

@@ -129,6 +129,9 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 	if args.hasSchedule && strings.TrimSpace(args.schedule) == "" {
 		problems.Addf("schedule", "Schedule is empty", "Write it as OnCalendar has it, like \"daily\" or \"Mon *-*-* 03:00\".")
 	}
+	if calendar := calendarOfCron(args.schedule); calendar != "" {
+		problems.Addf("schedule", "Not a schedule", "systemd cannot read cron's form %q. Write schedule = %q.", args.schedule, calendar)
+	}
 	for _, arg := range []struct{ name, value string }{{"schedule", args.schedule}, {"user", args.user}, {"dir", args.dir}} {
 		if why := systemd.Unwritable(arg.value); why != "" {
 			problems.Addf(arg.name, "Text cannot be written to a systemd unit", "%q %s.", arg.value, why)
