@@ -21,6 +21,7 @@ type script struct {
 	t       *testing.T
 	answers map[string]fake.Answer
 	calls   []string
+	shown   string // the description of the last call
 }
 
 func newScript(t *testing.T, answers map[string]fake.Answer) *script {
@@ -66,7 +67,7 @@ func (s *script) answer(c host.Command) (fake.Answer, bool, error) {
 	default:
 		call += " all"
 	}
-	s.calls = append(s.calls, call)
+	s.calls, s.shown = append(s.calls, call), c.Description
 	return s.answers[call], true, nil
 }
 
@@ -96,6 +97,17 @@ func TestARemovalUsesPackageListsOnlyIfItAffectsOtherPackages(t *testing.T) {
 			_, err := s.SimulateRemoval(&dpkg.Database{}, nil, []string{"a"})
 			s.check(errors.Join(err, s.Purge(nil, []string{"a", "old"})), c.want)
 		})
+	}
+}
+
+func TestTheProgressOfARemovalSaysRemoving(t *testing.T) {
+	for want, names := range map[string][]string{"removing a": {"a"}, "removing 2 packages": {"a", "b"}} {
+		for _, simulated := range []fake.Answer{refused, {Out: "Remv " + strings.Join(names, " [1]\nRemv ") + " [1]\n"}} {
+			s := newScript(t, map[string]fake.Answer{"-s none": simulated})
+			if err := s.Remove(nil, names); err != nil || s.shown != want {
+				t.Errorf("the progress line says %q, and not %q; the error is %v", s.shown, want, err)
+			}
+		}
 	}
 }
 

@@ -53,14 +53,21 @@ func (c Client) Purge(flags, resources []string) error {
 }
 
 func (c Client) remove(resources, args []string) error {
+	removal := func(args []string) host.Command {
+		cmd := c.transaction(args)
+		if cmd.Description = fmt.Sprintf("removing %d packages", len(resources)); len(resources) == 1 {
+			cmd.Description = "removing " + resources[0]
+		}
+		return cmd
+	}
 	if c.needsNoLists(resources) {
-		err := c.whyFailed(c.run(c.transaction(slices.Concat(withoutLists, args))))
+		err := c.whyFailed(c.run(removal(slices.Concat(withoutLists, args))))
 		if !errors.As(err, new(*LockedError)) {
 			return err
 		}
 		// Another program is changing the packages, so the simulation no longer holds.
 	}
-	return c.Get(args...)
+	return c.whyFailed(c.runWhenUnlocked(removal(args)))
 }
 
 // needsNoLists reports whether a removal would have the same result without apt's package lists. In doubt, it returns false.
