@@ -193,4 +193,3 @@ func (r *Report) writeUnits(out *plan.Printer, b *strings.Builder) {
 		fmt.Fprintf(b, "  %-*s  %s\n", column-4, unit, strings.Join(lines, "\n"+indent(column)))
 	}
 }
-

@@ -23,7 +23,7 @@ func listHiddenWrites(glyphs []*scrolls.Glyph) (all []hiddenWrite) {
 	for _, g := range glyphs {
 		link, target := triggers.PathOf(g.Key), port.Str(g.Attrs, "target")
 		if created := port.Str(g.Attrs, "creates"); triggers.IsPath(created) && !slices.Contains(g.Secret, "creates") {
-			all = append(all, hiddenWrite{created, g.Key, fmt.Sprintf("%s creates %s, and a command fires no path", g.Key.Typed(), created)})
+			all = append(all, hiddenWrite{created, g.Key, fmt.Sprintf("%s creates %s, but a trigger on a path misses the files that a command writes", g.Key.Typed(), created)})
 		}
 		isLink := link != "" && target != "" && target != link // a mount's target is its own path
 		if isLink && !slices.Contains(g.Secret, "target") {

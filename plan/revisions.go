@@ -61,43 +61,6 @@ func newRevisionRow(r *state.Revision, secrets *scrolls.Secrets) RevisionRow {
 	}
 }
 
-// RevisionTable shows a list of revisions.
-func RevisionTable(out *Printer, rows []RevisionRow) error {
-	if len(rows) == 0 {
-		return out.Printf("There is no revision yet.\n")
-	}
-	var cells [][]string
-	for _, r := range rows {
-		does, ended := r.Command, r.outcomeText()
-		if r.Target != 0 {
-			does += fmt.Sprintf(" to %d", r.Target)
-		}
-		if r.Unconfirmed {
-			ended += ", unconfirmed"
-		}
-		cells = append(cells, []string{r.ID, r.At, does, ended, countsText(r.Counts), r.author(), r.leavesText(), r.sourceText()})
-	}
-	header := []string{"ID", "TIME", "COMMAND", "OUTCOME", "CHANGES", "BY", "LEAVES", "FROM"}
-	return out.Printf("%s", out.width.TableWithNotes(header, cells, slices.Index(header, "LEAVES"), out.Faint))
-}
-
-// leavesText names the changed leaves, and each moved git checkout with its newest commit. It omits a leaf that is the
-// whole scroll, since the revision's id has that name.
-func (r RevisionRow) leavesText() string {
-	const subjectWidth layout.Width = 72
-	names := slices.DeleteFunc(slices.Clone(r.ChangedLeaves), func(leaf string) bool { return leaf == r.Lineage && len(r.Leaves) == 1 })
-	text := strings.Join(truncateList(names), ", ")
-	for _, leaf := range r.Leaves {
-		for _, moved := range leaf.Commits {
-			text = port.JoinReasons(text, rangeText(&moved))
-			if newest := slices.Concat(moved.Added.Newest, moved.Removed.Newest); len(newest) > 0 {
-				text += ": " + subjectWidth.Clip(newest[0].Subject, 0)
-			}
-		}
-	}
-	return Printable(text)
-}
-
 // outcomeText describes the revision's outcome. It shows "partial" as "rolled back" if a leaf was rolled back and the
 // run left no changes behind.
 func (r RevisionRow) outcomeText() string {
@@ -137,7 +100,7 @@ func RolledBackWhole[Leaf any](leaves []Leaf, rolledBack, idle func(Leaf) bool) 
 
 // sourceText returns the scroll's path, with its commit if that is known.
 func (r RevisionRow) sourceText() string {
-	commit := cmp.Or(r.Commit, cmp.Or(r.Origin, &state.Origin{}).Commit)
+	commit := r.commit()
 	if commit == "" {
 		return Printable(r.Source)
 	}
@@ -156,6 +119,9 @@ func (r RevisionRow) author() string {
 	}
 	if r.SudoUser != "" {
 		return Printable(r.SudoUser)
+	}
+	if r.UID == 0 {
+		return "root"
 	}
 	return fmt.Sprintf("uid %d", r.UID)
 }
@@ -274,6 +240,13 @@ func (d *RevisionDoc) Text(out *Printer) error {
 		return out.Printf("%s", b.String())
 	}
 	d.writeDiff(out, b)
+	if d.Outcome == state.Settled || out.style.Verbose { // the list would push a failure off the screen
+		d.writeManaged(out, b)
+	}
+	return out.Printf("%s", b.String())
+}
+
+func (d *RevisionDoc) writeManaged(out *Printer, b *strings.Builder) {
 	b.WriteString("\nManaged after it\n")
 	for _, leaf := range d.Declared {
 		fmt.Fprintf(b, "  %s\n", Printable(leaf.Leaf))
@@ -284,5 +257,4 @@ func (d *RevisionDoc) Text(out *Printer) error {
 	if len(d.Declared) == 0 {
 		b.WriteString("  nothing\n")
 	}
-	return out.Printf("%s", b.String())
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/mattn/go-runewidth"
 
+	"golem/internal/phrases"
 	"golem/plan/layout"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -99,11 +100,26 @@ func (out *Printer) writeLeaf(b *layout.TextBuffer, v *View, leaf LeafView, unli
 	}
 	unlisted.files += own.files
 	unlisted.recorded += own.recorded
+	listed = out.withoutSizesOfDiffs(listed)
 	width := out.keyColumn(listed)
 	for _, c := range listed {
 		out.writeChange(&b.Builder, c, width)
 		b.FlushIfFull()
 	}
+}
+
+// withoutSizesOfDiffs returns the changes without the old and new size of each file whose diff is shown.
+func (out *Printer) withoutSizesOfDiffs(changes []port.Change) []port.Change {
+	if out.style.Brief || out.style.Verbose {
+		return changes
+	}
+	changes = slices.Clone(changes)
+	for i, c := range changes {
+		if c.Diff != "" && !c.IsListing {
+			changes[i].Reason = phrases.WithoutSizes(c.Reason)
+		}
+	}
+	return changes
 }
 
 // The columns of a change: its key begins at keyAt, and its reason verbColumn after its verb.
@@ -180,7 +196,8 @@ func (out *Printer) writeServices(b *strings.Builder, all []port.ServiceChange) 
 // writeDiff writes a unified diff, cut to the terminal's width.
 func (out *Printer) writeDiff(b *strings.Builder, c port.Change) {
 	isMasked := c.Diff != "" && !c.IsListing
-	if c.Secret && c.Effect == port.EffectWrite && !isMasked {
+	hidesDiff := c.Secret && c.Effect == port.EffectWrite && !c.NeverHasDiff
+	if hidesDiff && !isMasked {
 		b.WriteString("      (secret)\n")
 	}
 	if c.Diff == "" {

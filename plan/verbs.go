@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"strconv"
 	"strings"
 
 	"golem/reconcilers/port"
@@ -128,7 +129,7 @@ func (t Tally) Todo() string {
 		if v == verbMayRun {
 			return fmt.Sprintf("%d %s", n, v)
 		}
-		return fmt.Sprintf("%d to %s", n, v)
+		return fmt.Sprintf("%s to %s", v.count(n), v)
 	})
 }
 
@@ -138,7 +139,15 @@ func (t Tally) Done() string {
 		t = maps.Clone(t)
 		t["run"], t[verbMayRun] = t["run"]+n, 0
 	}
-	return t.formatCounts(false, func(n int, v Verb) string { return fmt.Sprintf("%d %s", n, v.Done()) })
+	return t.formatCounts(false, func(n int, v Verb) string { return v.count(n) + " " + v.Done() })
+}
+
+// count formats the number of changes with a verb. It adds a noun where the verb alone would be a riddle.
+func (v Verb) count(n int) string {
+	if v == "close" {
+		return Count(n, "account", "accounts")
+	}
+	return strconv.Itoa(n)
 }
 
 // outcomesWithoutChange says in plain words what the journal-only verbs mean for a glyph.

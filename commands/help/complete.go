@@ -27,7 +27,7 @@ type Completion struct{ Word, Description string }
 
 // A commandLine is the parsed state of a partly typed command line.
 type commandLine struct {
-	isHelp bool // the line begins with golem help
+	isHelp      bool // the line begins with golem help
 	command     *cli.Command
 	flags       []cli.Flag // the flags of the current subcommand and its parents
 	flagValues  map[string]string

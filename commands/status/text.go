@@ -59,17 +59,14 @@ func (h *Host) scrollRow(s Scroll) row {
 		rank = kinds[0].rank()
 	}
 	kinds = slices.DeleteFunc(kinds, func(k ProblemKind) bool { return k.rank() > RolledBack.rank() })
-	switch len(kinds) {
-	case 0:
-		if s.isNotCompared {
-			state = "not compared"
-		}
-	case 1:
-		state = kinds[0].label()
-	case 2:
-		state = kinds[0].label() + ", " + kinds[1].label()
-	default:
-		state = fmt.Sprintf("%s, %d more", kinds[0].label(), len(kinds)-1)
+	var labels []string
+	for _, k := range kinds {
+		labels = append(labels, k.label())
+	}
+	if len(labels) > 0 {
+		state = strings.Join(labels, ", ")
+	} else if s.isNotCompared {
+		state = "not compared"
 	}
 	if s.Name == "" {
 		return row{rank, []string{"-", state, "-", "-", "-", "-"}}

@@ -136,7 +136,7 @@ func testThePlanWarnsOfAnOwnerWhoCannotReadTheTables(t *testing.T, h dbHost) {
 
 func testAUsersSettingInAPurgedDatabaseDoesNotKeepTheUser(t *testing.T, h dbHost) {
 	h.fillShop("ALTER ROLE shop IN DATABASE shop SET work_mem = '5MB'; ALTER ROLE reader SET work_mem = '6MB'")
-	harness.SaysAll(t, h.Destroy().Stdout, "database_user:reader close it stays, and cannot log in, because it has settings", "1 closed, 2 removed")
+	harness.SaysAll(t, h.Destroy().Stdout, "database_user:reader close it stays, and cannot log in, because it has settings", "1 account closed, 2 removed")
 	h.rollBack()
 	harness.Says(t, h.may("shop", "pw", "shop", "SHOW work_mem"), "5MB")
 }

@@ -81,7 +81,7 @@ func hasOptions(m *machine.Machine, target, want string) {
 func testAMountHasTheDeclaredOptions(t *testing.T, m *machine.Machine) {
 	mountFromFstab(m, "size=8m,noexec")
 	m.Declare(tmpfsAt("/mnt/x", "rw,size=32m,exec"))
-	harness.Says(t, m.Apply().Stdout, "mounted anew with rw,size=32m,exec")
+	harness.Says(t, m.Apply().Stdout, "its options change to rw,size=32m,exec; the files stay")
 	hasOptions(m, "/mnt/x", "rw,relatime,size=32768k")
 	for _, drift := range []string{"ro", "bind,ro", "noexec", "size=1024k"} {
 		m.Must("mount", "-o", "remount,"+drift, "/mnt/x")

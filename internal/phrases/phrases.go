@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"golem/internal/pattern"
 )
 
 // AndList joins words as "a, b and c".
@@ -52,4 +54,11 @@ func Sizes(from, to int64) string {
 		return fmt.Sprintf("%d → %s", from, BytesText(to))
 	}
 	return BytesText(from) + " → " + BytesText(to)
+}
+
+var sizesPattern = pattern.Of(`(^|[,;] )(new content, still \d+ bytes?|[\d.]+( bytes?| [kMGTPE]B)? → [\d.]+ (bytes?|[kMGTPE]B))`)
+
+// WithoutSizes removes the result of Sizes from a list of reasons.
+func WithoutSizes(reasons string) string {
+	return strings.TrimLeft(sizesPattern().ReplaceAllLiteralString(reasons, ""), ",; ")
 }

@@ -35,7 +35,7 @@ func TestARevisionsRowSaysHowItEndedAndWhoRanIt(t *testing.T) {
 		{
 			"changes are counted in the order of a plan",
 			state.Revision{Outcome: state.Settled, Counts: map[state.Op]int{state.Remove: 1, state.Install: 2, state.Noop: 9}},
-			"done +2 -1 uid 0",
+			"done +2 -1 root",
 		},
 		{
 			"only unchanged leaves settled",
@@ -101,7 +101,11 @@ func TestARevisionShowsFailuresAndUndoneSteps(t *testing.T) {
 		{Status: state.Failed, Glyphs: []state.StepGlyph{{Op: state.Remove, Key: "file:/z"}}},
 	}
 	text := printed(t, plan.Style{}, plan.ShowRevision(r, steps, nil).Text)
-	says(t, text, "golem b: half done write /z: no space Changes + file:/x new ~ file:/y (undone) - file:/z (failed)", "after it nothing")
+	says(t, text, "golem b: half done write /z: no space Changes + file:/x new ~ file:/y (undone) - file:/z (failed)")
+	if strings.Contains(text, "Managed after it") {
+		t.Errorf("the managed keys follow a failure:\n%s", text)
+	}
+	says(t, printed(t, plan.Style{Verbose: true}, plan.ShowRevision(r, steps, nil).Text), "after it nothing")
 }
 
 func TestTheListOfKeysHasTheRevisionThatLastChangedEach(t *testing.T) {

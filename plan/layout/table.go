@@ -64,12 +64,9 @@ func (w Width) Table(header []string, rows [][]string, faint func(...string) str
 	return strings.Join(w.tableRows(header, rows, faint), "")
 }
 
-// TableWithNotes is like Table, but the column at index notes holds long notes. On a terminal, each note gets its own
-// lines below its row. The column is omitted if all notes are empty.
+// TableWithNotes is like Table, but the column at index notes holds long notes. Each note gets its own
+// lines below its row.
 func (w Width) TableWithNotes(header []string, rows [][]string, notes int, faint func(...string) string) string {
-	if w == 0 && slices.ContainsFunc(rows, func(row []string) bool { return row[notes] != "" }) {
-		return w.Table(header, rows, faint)
-	}
 	withoutNote := func(row []string) []string { return slices.Concat(row[:notes], row[notes+1:]) }
 	var cells [][]string
 	for _, row := range rows {

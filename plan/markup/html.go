@@ -48,10 +48,10 @@ type Page struct {
 
 // A Leaf is one leaf of a Page.
 type Leaf struct {
-	Path      string
-	Note string // follows the path, like " (to destroy)"
-	Totals    string // like "1 to create, 2 to stop"
-	Changes   []Change
+	Path    string
+	Note    string // follows the path, like " (to destroy)"
+	Totals  string // like "1 to create, 2 to stop"
+	Changes []Change
 }
 
 // A Change is a port.Change with the verb and the symbol to display.

@@ -265,6 +265,8 @@ type Change struct {
 	AlwaysNamed bool `json:"AlwaysNamed,omitempty"`
 	// SaysAdopted is true if Reason already says that golem takes over an existing resource, so the plan need not repeat it.
 	SaysAdopted bool `json:"-"`
+	// NeverHasDiff is true if Reason describes the whole change, so that a secret hides no diff.
+	NeverHasDiff bool `json:"NeverHasDiff,omitempty"`
 	// CreatesFile is true if the file to edit is missing, so that golem creates it. The text in Cause already says so.
 	CreatesFile bool `json:"-"`
 	// Commits is set if a git checkout gets another commit.

@@ -176,7 +176,7 @@ func (users) Want(ctx context.Context, w *port.World, v userView) (userTarget, e
 		}
 		return t, err
 	}
-	t := userTarget{Effect: port.EffectWrite, SawBeyond: true}
+	t := userTarget{Effect: port.EffectWrite, SawBeyond: true, NeverHasDiff: true}
 	if !v.Now.Exists || v.Now.Closed {
 		if to.Old, err = ownCredentials(w, v.Resource, p.At); err != nil {
 			return t, err

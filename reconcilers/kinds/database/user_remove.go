@@ -143,7 +143,7 @@ func (users) Settle(ctx context.Context, w *port.World, v userView, target userT
 	to := v.Now.closed(holds)
 	to.place = target.To.place
 	target.To, target.Effect, target.Verb, target.Reason = to, port.EffectWrite, "close", "it "+to.whyClosed()
-	target.Warnings = shadowWarnings(w, to.At)
+	target.Warnings, target.NeverHasDiff = shadowWarnings(w, to.At), true
 	return target, nil
 }
 

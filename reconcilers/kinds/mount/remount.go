@@ -61,7 +61,7 @@ func wantOptions(w *port.World, v single.View[Mount], t single.Target[Mount]) (s
 	if len(wrong)+len(added) == 0 {
 		return t, nil
 	}
-	t.To, t.Reason = v.Now.with(next, append(others, added...)), "mounted anew with "+want.options
+	t.To, t.Reason = v.Now.with(next, append(others, added...)), "its options change to "+want.options+"; the files stay"
 	t.To.Declared = want.options
 	if v.Old != nil && specOf(v.Old) == want {
 		t.Cause = "it has " + have.words(wrong)

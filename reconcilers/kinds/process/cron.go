@@ -55,4 +55,6 @@ func cronField(field string, least, most int, format func(int) string) (string, 
 
 func twoDigits(n int) string { return fmt.Sprintf("%02d", n) }
 
-func weekdayName(n int) string { return [...]string{"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"}[n%7] }
+func weekdayName(n int) string {
+	return [...]string{"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"}[n%7]
+}

@@ -130,13 +130,13 @@ func (t *turn) declare() bool {
 		return false
 	}
 	if t.layer == nil && t.want == (wish{}) {
-		c.Reason = "no state is declared; left as it is"
+		c.Reason, c.VerboseReason = "", "no state is declared; left as it is"
 	}
 	if t.isOffline() && !t.Acts {
 		c.Reason = cmp.Or(t.stateAfterBoot(), c.Reason)
 	}
 	if name := declaredName(t.glyph); name != t.unit.ID && slices.Contains(t.unit.Names, name) {
-		c.Cause, c.Reason = c.Reason, fmt.Sprintf("%s is %s here; %s", name, t.unit.ID, c.Reason)
+		c.Cause, c.Reason = c.Reason, port.JoinReasons(fmt.Sprintf("%s is %s here", name, t.unit.ID), c.Reason)
 	}
 	t.Declare(&Kind, t.layer, t.glyph, c, t.Acts)
 	did := t.effectsAfter()

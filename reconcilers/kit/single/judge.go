@@ -126,7 +126,7 @@ func (r Reconciler[S]) describe(v View[S], target Target[S]) port.Change {
 	c := port.Change{
 		Effect: target.Effect, Verb: target.Verb, Reason: target.Reason, Diff: target.Diff, Irreversible: target.Irreversible, Destroys: target.Destroys,
 		IsListing: target.IsListing, VerboseReason: target.VerboseReason, KeptData: target.KeptData, Commits: target.Commits,
-		Cause: target.Cause, SaysAdopted: target.SaysAdopted, Before: r.own.Show(v.Now), After: r.own.Show(target.To),
+		Cause: target.Cause, SaysAdopted: target.SaysAdopted, NeverHasDiff: target.NeverHasDiff, Before: r.own.Show(v.Now), After: r.own.Show(target.To),
 	}
 	c.There = port.Fields(c.Before) != nil
 	if r.hooks.There != nil {

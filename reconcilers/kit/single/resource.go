@@ -101,8 +101,10 @@ type Target[S any] struct {
 	Cause string
 	// SaysAdopted is true if Reason already says that golem takes over an existing resource, so the plan need not repeat it.
 	SaysAdopted bool
-	Diff        string
-	IsListing   bool // Diff lists many paths, each followed by its own diff
+	// NeverHasDiff is explained at port.Change.
+	NeverHasDiff bool
+	Diff         string
+	IsListing    bool // Diff lists many paths, each followed by its own diff
 	// FollowsSource means that the resource changes because its source has a new version, and not because of drift.
 	FollowsSource bool
 	// Commits is set if a git checkout gets another commit.

@@ -2,9 +2,11 @@ package aptget
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
+	"golem/reconcilers/host"
 	"golem/reconcilers/system/dpkg"
 )
 
