@@ -105,6 +105,13 @@ func (h *hostRun) splitByScroll() {
 	})
 }
 
+// staysRetired reports whether the scroll has left its host's list, and the rollback does not bring it back.
+func (t *target) staysRetired() bool {
+	hasLeft := func(run revisions.PastRun) bool { return run.Lineage == t.scrollName && run.HasLeft }
+	isSpared := t.isUnaffected && t.past != nil && len(t.targets()) > 1
+	return isSpared && slices.ContainsFunc(t.past.Newest, hasLeft)
+}
+
 // canOffer reports whether a person will approve the plan, so that a rollback may go further than a failed run.
 func (c *releaseChooser) canOffer() bool {
 	return !c.fleet.Command.Unattended && isTerminal(c.fleet.Screen.Stdin)

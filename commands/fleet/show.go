@@ -252,14 +252,15 @@ func (f *Fleet) showResults() {
 	}
 	f.showConfirmed()
 	err = errors.Join(err, showRebooted(out, f.targets), showDecisions(out, f.hosts))
-	runs := make([]apply.HostRun, len(f.targets))
-	for i, t := range f.targets {
+	listed := f.filterTargets(func(t *target) bool { return !t.staysRetired() })
+	runs := make([]apply.HostRun, len(listed))
+	for i, t := range listed {
 		runs[i] = f.summarizeHost(t, t.hasStarted || t.isReplanned)
 	}
 	hintFor := func(hint string, hosts []int) string {
 		var targets []*target
 		for _, i := range hosts {
-			targets = append(targets, f.targets[i])
+			targets = append(targets, listed[i])
 		}
 		return f.addOnFlag(hint, targets...)
 	}

@@ -101,6 +101,19 @@ func TestABlockThatMovesBetweenScrollsIsHandedOver(t *testing.T) {
 	}
 }
 
+func TestTheTableOfARollbackLacksAScrollThatStaysRetired(t *testing.T) {
+	w := way{listed(t), false}
+	w.run(0, "apply", yes)
+	w.commit("golem.hosts.hcl", strings.Replace(twoScrolls, `groups = ["cache"]`, "", 1))
+	w.approve("apply")
+	w.scroll("app", movingBlocks)
+	w.commit()
+	w.run(0, "apply", yes)
+	_, table, _ := strings.Cut(w.run(0, "rollback", yes), "\nHOST ")
+	harness.SaysAll(t, table, "web1 app@3 done", "web1 common")
+	saysNot(t, table, "redis")
+}
+
 func TestAScrollWithANewNameKeepsItsGlyphs(t *testing.T) {
 	bothWays(t, listed, func(t *testing.T, w way) {
 		w.commit("app/main.hcl", `name = "app"`+"\n"+movingBlocks)
