@@ -2,6 +2,7 @@ package effect
 
 import (
 	"context"
+	"path"
 	"slices"
 
 	"golem/reconcilers/host"
@@ -29,7 +30,7 @@ func Status(ctx context.Context, w *port.World, snap *state.Snapshot, ignored fu
 			f.Fails = slices.ContainsFunc(files, Pending.isCertain)
 			instruction, fix := "Run:", f.Fix
 			if awaitsTrigger(w, files) {
-				instruction, fix = pendingTriggerAdvice, "golem apply"
+				instruction, fix = pendingTriggerAdvice, applyCommand(snap, scroll)
 			}
 			findings[scroll] = append(findings[scroll], f.withFix(w.Host, instruction, fix))
 		}
@@ -41,6 +42,16 @@ func Status(ctx context.Context, w *port.World, snap *state.Snapshot, ignored fu
 		}
 	}
 	return findings
+}
+
+// applyCommand returns the command that applies a scroll again. On a host with several, it names the scroll by its path, since
+// --name would give that name to the scroll of the current directory.
+func applyCommand(snap *state.Snapshot, scroll string) string {
+	hasOthers := slices.ContainsFunc(snap.Applied, func(a state.Applied) bool { return a.Lineage != scroll })
+	if l := snap.Lineages[scroll]; hasOthers && l != nil && path.IsAbs(l.Source) {
+		return host.CommandText([]string{"golem", "apply", l.Source})
+	}
+	return "golem apply"
 }
 
 // appliedMistake returns the reason why the reader of a declared file ignores that file, or a part of it.
