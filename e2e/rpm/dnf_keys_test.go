@@ -77,7 +77,7 @@ echo '%_pkgverify_level signature' >/etc/rpm/macros.toys`)
 
 	step(m, "a new package that cannot be had fails its leaf", func(_ *testing.T, m *machine.Machine) {
 		m.Sh("rm /srv/repo/oldtool-1.0.rpm")
-		wantText(m, failingText(m, 3, hurried+`dnf "oldtool" {}`), "The plan may not name all files", "download the packages: ")
+		wantText(m, failingText(m, 3, hurried+besideAFile(`dnf "oldtool" {}`, "lacking")), "The plan may not name all files", "download the packages: ")
 	})
 
 	step(m, "the real keys are named as rpm lists them", func(t *testing.T, m *machine.Machine) {

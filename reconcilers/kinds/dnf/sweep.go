@@ -51,9 +51,11 @@ func (Reconciler) Sweep(ctx context.Context, w *port.World) ([]*port.Turn, error
 	}
 	var outs []*port.Turn
 	for _, name := range names {
-		if w.Record(Sort, name) == nil && w.Declares(Sort, name) == nil { // the step would delete a glyph's record
+		awaitsUnlock := !w.Applying && all.entries[name] != nil && all.entries[name].HeldBy == settings
+		hasRecord := w.Record(Sort, name) != nil && !awaitsUnlock // a plan still sees the record of a glyph that it removes
+		if !hasRecord && w.Declares(Sort, name) == nil {          // the step would delete a glyph's record
 			out := sweepTurn(name, b.before.packages[name], b.after.packages[name])
-			turnOf(out).awaitsUnlock = all.entries[name] != nil && all.entries[name].HeldBy == settings
+			turnOf(out).awaitsUnlock = awaitsUnlock
 			outs = append(outs, out)
 		}
 	}
