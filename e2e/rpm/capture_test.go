@@ -58,7 +58,7 @@ func besideRPM(m *machine.Machine, toy string, args []string) string {
 	return fmt.Sprint(golem.Stdout, golem.Stderr, err)
 }
 
-func TestACapturedCommandLeavesRpmAndTheDiskInAgreement(t *testing.T) {
+func TestACapturedCommandLeavesRpmAndTheDiskInAgreementOnEitherHost(t *testing.T) {
 	t.Parallel()
 	machine.OnEachRPMHost(t, testCapturedCommands)
 }

@@ -6,7 +6,7 @@ import (
 	"golem/e2e/internal/machine"
 )
 
-func TestDnfsPlanIsTrueForSuccessorsKernelsAndFoundFiles(t *testing.T) {
+func TestDnfsPlanIsTrueForSuccessorsKernelsAndFoundFilesOnEachHost(t *testing.T) {
 	t.Parallel()
 	machine.OnEachRPMHost(t, testSuccessorsAndKernels)
 }

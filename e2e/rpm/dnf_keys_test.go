@@ -8,7 +8,7 @@ import (
 	"golem/e2e/internal/machine"
 )
 
-func TestAVendorsKeysMirrorsAndRenamesStopNoPatchAndNoUndo(t *testing.T) {
+func TestAVendorsKeysMirrorsAndRenamesStopNoPatchAndNoUndoOnEitherHost(t *testing.T) {
 	t.Parallel()
 	machine.OnEachRPMHost(t, testVendors)
 }

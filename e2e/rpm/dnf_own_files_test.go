@@ -6,7 +6,7 @@ import (
 	"golem/e2e/internal/machine"
 )
 
-func TestNoRPMCostsTheHostAFileOfItsOwn(t *testing.T) {
+func TestNoRPMCostsTheHostAFileOfItsOwnOnBothHosts(t *testing.T) {
 	t.Parallel()
 	machine.OnEachRPMHost(t, testOwnFiles)
 }

@@ -84,7 +84,7 @@ func testBadInput(t *testing.T, m *machine.Machine) {
 	}
 }
 
-func TestDnfsReplacementsKernelsAndInterruptedTransactionsAreUndone(t *testing.T) {
+func TestDnfsReplacementsKernelsAndInterruptedTransactionsAreUndoneOnBothHosts(t *testing.T) {
 	t.Parallel()
 	machine.OnEachRPMHost(t, testReplacementsAndKills)
 }

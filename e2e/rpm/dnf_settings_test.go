@@ -7,7 +7,7 @@ import (
 	"golem/e2e/internal/machine"
 )
 
-func TestDnfChoosesAfterTheGlyphsAboveAndKeepsToLocksAndStreams(t *testing.T) {
+func TestDnfChoosesAfterTheGlyphsAboveAndKeepsToLocksAndStreamsOnBothHosts(t *testing.T) {
 	t.Parallel()
 	machine.OnEachRPMHost(t, testSettings)
 }

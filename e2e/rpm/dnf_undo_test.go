@@ -81,7 +81,7 @@ file "/etc/yum.repos.d/toys.repo" { source = "toys.repo" }
 	wantAsFound(m, "after the second destroy", found)
 }
 
-func TestAnRPMFromBeforeGolemComesBackAsItWasFoundWithoutItsRepository(t *testing.T) {
+func TestAnRPMFromBeforeGolemComesBackAsItWasFoundWithoutItsRepositoryOnEL9AndEL10(t *testing.T) {
 	t.Parallel()
 	machine.OnEachRPMHost(t, testFoundPackages)
 }
