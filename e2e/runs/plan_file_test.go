@@ -104,7 +104,7 @@ func TestPlanFilesOnARealHost(t *testing.T) {
 	// booted anew; and it was once.
 	m.Golem(0, "plan", "--out", file, machine.Site)
 	m.Reboot()
-	harness.SaysAll(t, m.Golem(0, "apply", "--confirm-within", "5m", file).Stdout, ": 2 created, 1 added, 1 installed, 1 started, 1 changed; 2 already correct.", "Not confirmed yet: ")
+	harness.SaysAll(t, m.Golem(0, "apply", "--confirm-within", "5m", file).Stdout, ": 2 created, 1 added, 1 installed, 1 started, 1 changed, 1 trigger run; 2 already correct.", "Not confirmed yet: ")
 	harness.SaysAll(t, m.Golem(5, "apply", file).Stderr, "web is at revision 1, but the plan was made at 0")
 	m.Golem(0, "confirm")
 	harness.SaysAll(t, m.Golem(5, "apply", file).Stderr, "web is at revision 1, but the plan was made at 0")
