@@ -174,7 +174,7 @@ func (x *executor) reportApplied(leaf string, turns []*port.Turn) {
 			x.report.addLateWarning(plan.Warning{Leaf: leaf, Key: string(w.Key), Argument: w.Argument, Message: x.plan.Redact(w.Message)})
 		}
 		for _, c := range t.Changes { // the plan may not have known a removal's final verb
-			if c.Op != state.Remove || c.Verb == "" {
+			if c.Op != state.Remove || c.Verb == "" || t.WentEarlier {
 				continue
 			}
 			if g := x.report.glyph(leaf, c.Key); g != nil {
@@ -199,7 +199,8 @@ func (x *executor) reportApplied(leaf string, turns []*port.Turn) {
 				left, isPath := host.NodeIn(t.Leaves)
 				wentWithPackage := t.LastWave && isPath && left.Type == host.Absent
 				isDeclaredUnit := t.Sort == port.UnitSort && g.Op != state.Remove
-				g.doneByEarlierStep = (isDeclaredUnit || wentWithPackage) && !g.verb.Silent()
+				isDone := isDeclaredUnit || wentWithPackage || t.WentEarlier
+				g.doneByEarlierStep = isDone && !g.verb.Silent()
 				ev.Did = g.Did()
 			}
 			more--

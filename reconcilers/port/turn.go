@@ -134,7 +134,9 @@ type Turn struct {
 	Beneath      *host.Node  // the file to restore when the glyph that declares the whole path is removed, or nil
 	Lost         []host.Node // removed parts of a file, which need a backup
 	KeptAsParent bool        // the directory stays because of its contents
-	Tried        bool        // golem has already attempted to apply this change
+	// WentEarlier is set if an earlier step of the run has removed the resource, so that nothing is left to undo.
+	WentEarlier bool
+	Tried       bool // golem has already attempted to apply this change
 	// OnlyMeta is true if only a file's mode or owner changes. Awaits is true if the file is missing while planning, but
 	// is expected to exist when this change is applied.
 	OnlyMeta, Awaits bool

@@ -34,7 +34,7 @@ var directoryWords = scrolls.Kind{
 		"something in it. Then it keeps the owner that it took from the directory above; set `owner` to be sure of one. When you " +
 		"remove the glyph from the scroll, golem removes the directory only if golem created it and it is empty. That happens " +
 		"at the end of the run; the plan names what the directory still holds. A directory that existed before golem gets " +
-		"back its mode, owner and group.",
+		"back its mode, owner and group. One that came with a checkout, a user, a package or a command goes when that is undone.",
 	Attrs: []scrolls.Attr{
 		place.PathAttr,
 		place.WithDefault(place.ModeAttr, "unchanged; `0755` for a new one"),

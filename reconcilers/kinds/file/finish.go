@@ -62,7 +62,7 @@ func (t *turn) finish() error {
 
 // takeResults copies to the turn those results of the observer and the builder that the engine or a later phase needs.
 func (t *turn) takeResults() {
-	t.Awaits = t.want.awaitsFile
+	t.Awaits, t.WentEarlier = t.want.awaitsFile, t.seen.wentEarlier
 	if t.want.revalued != nil {
 		workOf(t.Turn).revalued = t.want.revalued
 	}

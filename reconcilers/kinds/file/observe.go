@@ -138,7 +138,10 @@ func (o *observer) undoLayers() error {
 		}
 	}
 	o.made = o.recorded.made
+	o.wentEarlier = o.wentEarlierInRun()
 	switch {
+	case o.wentEarlier:
+		o.original = host.Nothing()
 	case o.recorded.base != nil && (o.recorded.base.Changed || o.base != nil):
 		o.original = o.recorded.beforeBase
 	case o.recorded.base != nil:

@@ -26,6 +26,8 @@ type observed struct {
 	made   bool              // the file was missing, and golem created it to add a line or another edit
 	// losesPrivileges is true if the original lacks a setuid or setgid bit, because somebody has changed the content.
 	losesPrivileges bool
+	// wentEarlier is true if an earlier step of the run has removed the directory whose glyph is being undone.
+	wentEarlier bool
 	// hidesParent is true if the path is a directory, but is treated as missing: a file or link glyph with ensure =
 	// "absent" does not apply to directories.
 	hidesParent bool

@@ -51,3 +51,20 @@ func (o *observer) withoutBringer() error {
 	}
 	return nil
 }
+
+// wentEarlierInRun reports whether the path's directory glyph is being undone, and an earlier step of the run has removed that
+// directory. The directory then came with a checkout, a user, a package or a command, and is no original.
+func (o *observer) wentEarlierInRun() bool {
+	base := o.recorded.base
+	undoesDirectory := base != nil && kindOf(base.Glyph) == &DirectoryKind && o.leavesNoLayers()
+	if !undoesDirectory || o.current.Type != host.Absent || o.recorded.beforeBase.Aside != "" {
+		return false
+	}
+	if o.Planned == nil {
+		return o.Foreseen != nil && o.w.DirExists(o.Resource)
+	}
+	seen, _ := host.NodeIn(o.Planned.Seen)
+	left, _ := host.NodeIn(o.Planned.Leaves)
+	plannedToRecreate := seen.Type == host.Absent && left.Type == host.Dir // somebody had deleted the directory
+	return !plannedToRecreate
+}
