@@ -14,6 +14,10 @@ const (
 	rootImportsCode   = "root imports Python modules from the application's code, outside pip's sandbox"
 	uploadsRunScripts = "an uploaded HTML or SVG file runs scripts as the site"
 	passesForgedHost  = "a visitor can forge the application's X-Forwarded-Host"
+	servesDenied      = "visitors can read a directory whose .htaccess denies all"
+	passesForeignHost = "a visitor can give the application any Host"
+	codeIsReadable    = "every user of the host can read the application's code"
+	liftsAddressLimit = "the input users lifts the host's limit on a user's addresses"
 )
 
 // securityFaults goes by the text of a copy, because one version of golem may have shipped several of a module.
@@ -23,6 +27,10 @@ var securityFaults = []securityFault{
 	{"python-app", rootImportsCode, "make-venv.sh", "-m venv", "-I -m venv"},
 	{"site", uploadsRunScripts, "site.conf.tftpl", "in static", "sandbox"},
 	{"site", passesForgedHost, "site.conf.tftpl", "proxy_pass", "forwarded_params"},
+	{"site", servesDenied, "site.conf.tftpl", "server_name", "deny_rules"},
+	{"site", passesForeignHost, "site.conf.tftpl", "proxy_pass", "server_name ${stamp};\n    server_tokens off;\n    location ^~"},
+	{"python-app", codeIsReadable, "main.hcl", `directory "data"`, `directory "private"`},
+	{"sshd", liftsAddressLimit, "main.hcl", "var.users", `"AllowUsers ${name}@"`},
 }
 
 // SecurityFaults describes the known security faults of the files that a copy was made from.

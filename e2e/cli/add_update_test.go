@@ -65,7 +65,8 @@ func TestAddNamesTheSecurityFaultsOfOldCopies(t *testing.T) {
 	const ofApp = "modules/app has a security fault: root runs programs from the application's PATH"
 	listed := in.Must(t, 0, "add").Stdout
 	harness.SaysAll(t, listed, ofApp, "modules/python-app has a security fault: root runs", "root imports Python modules",
-		"modules/site has a security fault: an uploaded", "a visitor can forge")
+		"modules/site has a security fault: an uploaded", "a visitor can forge", ".htaccess denies all", "any Host",
+		"can read the application's code", "modules/sshd has a security fault: the input users")
 	if strings.Contains(listed, "modules/firewall has") {
 		t.Errorf("a module without a fault is named:\n%s", listed)
 	}
