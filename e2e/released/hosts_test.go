@@ -80,7 +80,7 @@ func goesOnFrom(m *machine.Machine, t *testing.T, scrolls []string, found []stri
 	m.Must(oldGolem, "apply", "--auto-approve", machine.Site)
 	m.Golem(0, "state", "check")
 	if m.Exists("/usr/lib/postgresql/17") && filepath.Base(filepath.Dir(scrolls[len(scrolls)-1])) == "36825164" {
-		// docs/upgrading.md has this corrected result: that golem left MAINTAIN out of the level "all".
+		// CHANGELOG.md has this corrected result: that golem left MAINTAIN out of the level "all".
 		harness.SaysAll(t, m.Apply().Stdout, "database_user:admin repair all does not cover all of purged", "Plan: 1 to repair.")
 	}
 	wantNoUnmatchedTrigger(t, m.Golem(0, "plan", "--detailed-exitcode", machine.Site))

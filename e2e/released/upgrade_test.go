@@ -8,8 +8,8 @@ import (
 	"golem/e2e/internal/machine"
 )
 
-// TestWhatThePageOnUpgradingSaysIsTrue goes on from hosts of 8174dc2, whose results later golems corrected.
-func TestWhatThePageOnUpgradingSaysIsTrue(t *testing.T) {
+// TestWhatTheChangelogSaysOfEarlyBuildsIsTrue goes on from hosts of 8174dc2, whose results later golems corrected.
+func TestWhatTheChangelogSaysOfEarlyBuildsIsTrue(t *testing.T) {
 	machine.NeedReleased(t)
 	t.Parallel()
 	m := machine.Boot(t)
