@@ -84,6 +84,7 @@ func useInstalled(t *testing.T, m *machine.Machine, prefix string) {
 	t.Helper()
 	harness.Says(t, m.Sh("cd "+prefix+"/share; zcat man/man1/golem-apply.1.gz"), `.TH "GOLEM\-APPLY" "1"`)
 	harness.Says(t, m.Sh("cd "+prefix+"/share/doc/golem; cat LICENSE || cat copyright"), "Apache")
+	harness.SaysAll(t, m.Sh("cd "+prefix+"/share/doc/golem; cat CHANGELOG.md docs/upgrading.md"), "# Changelog", "# Upgrading golem")
 	harness.Says(t, m.Sh("od -An -tx1 -j18 -N2 "+prefix+"/lib/golem/golem_linux_arm64"), "b7 00") // ELF's number for that processor
 	if got := m.Enabled("golem.timer"); got != "disabled" {
 		t.Errorf("the timer is %s after the installation", got)
