@@ -3,12 +3,20 @@
 package main
 
 import (
+	_ "embed"
 	"os"
 
 	"golem/commands"
+	"golem/docs"
 )
 
 // version is set when golem is built.
 var version = "dev"
 
-func main() { os.Exit(commands.Main(version, os.Args, os.Stdin, os.Stdout, os.Stderr)) }
+//go:embed CHANGELOG.md
+var changelog string
+
+func main() {
+	docs.Changelog = changelog
+	os.Exit(commands.Main(version, os.Args, os.Stdin, os.Stdout, os.Stderr))
+}

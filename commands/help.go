@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -126,13 +125,24 @@ func explain(_ context.Context, env *command.Env) error {
 		return err
 	}
 	if text == "" {
-		known := slices.Concat(command.KindNames(), slices.Collect(maps.Keys(help.KeywordHeadings())), help.Topics(), scrolls.FunctionNames())
-		return phrases.WithHint(fmt.Sprintf("explain: there is no kind %q", name), command.DidYouMean(name, known, "golem explain lists the kinds there are"))
+		return unknownTopicError(name)
 	}
 	if width := ui.TerminalWidth(env.UI.Stdout); width > 0 {
 		text = help.LayOutPage(text, max(width, 40))
 	}
 	return env.UI.Printer().Printf("%s", text)
+}
+
+func unknownTopicError(name string) error {
+	nearest, err := help.Nearest(name)
+	if err != nil {
+		return err
+	}
+	hint := "golem explain lists all topics"
+	if len(nearest) > 0 {
+		hint = "nearest: " + strings.Join(nearest, ", ") + "; " + hint
+	}
+	return phrases.WithHint(fmt.Sprintf("explain: there is no topic %q", name), hint)
 }
 
 func schemaCommand() *command.Spec {

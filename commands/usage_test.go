@@ -53,8 +53,8 @@ var mistakes = []struct{ line, says string }{
 	{`plan --root missing s.hcl`, `missing`},
 
 	// Kinds, in commands and in scrolls; attributes.
-	{`explain lien`, `(?s)there is no kind "lien".*^hint: did you mean line\? golem explain lists the kinds there are$`},
-	{`explain polcy`, `^hint: did you mean policy\?`},
+	{`explain lien`, `(?s)there is no topic "lien".*^hint: nearest: line; golem explain lists all topics$`},
+	{`explain polcy`, `^hint: nearest: policy;`},
 	{`adopt --root tree --name web flie /etc/motd`, `(?s)^golem: adopt: there is no kind "flie"$.*^hint: did you mean file\?`},
 	{`adopt --root tree --name web nokind x`, `there is no kind "nokind"`},
 	{`validate --root tree bad.hcl`, `(?s)Did you mean "file"\?.*Did you mean "content"\?`},

@@ -44,6 +44,9 @@ func explainOwnName(name string) (string, error) {
 		language, err := Page("language.md")
 		return withPointers(extractSection(language, heading)), err
 	}
+	if name == changelogTopic {
+		return withPointers(withoutToolComments(docs.Changelog)), nil
+	}
 	if topic, ok := topics()[name]; ok {
 		return topic.text()
 	}
@@ -72,7 +75,11 @@ func Page(name string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("explain: %w", err)
 	}
-	return strings.TrimLeft(toolCommentPattern().ReplaceAllString(string(text), ""), "\n"), nil
+	return withoutToolComments(string(text)), nil
+}
+
+func withoutToolComments(page string) string {
+	return strings.TrimLeft(toolCommentPattern().ReplaceAllString(page, ""), "\n")
 }
 
 // toolCommentPattern matches the HTML comments that mark generated or tested parts of a page.

@@ -78,6 +78,7 @@ func topics() map[string]topic {
 		"tutorial":        {page: "tutorial", title: "Tutorial"},
 		"undo":            undo,
 		"upgrade":         patching,
+		"upgrading":       {page: "upgrading", title: "Upgrading golem"},
 		"vault":           secrets,
 
 		"check-rules":   {page: "reference/check-rules", title: "The checks that golem brings"},
@@ -100,8 +101,15 @@ func topics() map[string]topic {
 	}
 }
 
+// changelogTopic is the one topic whose page is not in docs.
+const changelogTopic = "changelog"
+
 // Topics returns the words for which Explain prints a part of the manual, sorted.
-func Topics() []string { return slices.Sorted(maps.Keys(topics())) }
+func Topics() []string {
+	names := slices.AppendSeq([]string{changelogTopic}, maps.Keys(topics()))
+	slices.Sort(names)
+	return names
+}
 
 // text returns the topic's page or section. A section also points to its whole page.
 func (t topic) text() (string, error) {
