@@ -2,7 +2,6 @@ package manual
 
 import (
 	"fmt"
-	"io"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -36,30 +35,10 @@ func layOutPackage(m *machine.Machine) {
 	m.Sh("mv /usr/local/bin/golem /usr/bin/; mkdir -p /etc/golem/host; systemctl daemon-reload")
 }
 
-// paste runs lines unchanged in root's shell at a terminal, answers "yes" to golem's questions, and returns what the terminal
-// showed. Every line must succeed.
+// paste is Machine.Paste without the carriage returns.
 func paste(m *machine.Machine, lines string, env ...string) string {
 	m.T.Helper()
-	return strings.ReplaceAll(record(m, lines, env...), "\r", "")
-}
-
-// record is paste, and keeps the carriage returns.
-func record(m *machine.Machine, lines string, env ...string) string {
-	m.T.Helper()
-	m.Write("/dev/shm/pasted", lines)
-	cmd := m.Command("script", "--quiet", "--return", "--command", "stty cols 120 rows 50; cd; bash -e /dev/shm/pasted", "/dev/null")
-	cmd.Env = append(append(cmd.Env, "TERM=dumb"), env...)
-	keys, err := cmd.StdinPipe()
-	m.Check(err)
-	screen := &approver{keys: keys}
-	cmd.Stdout, cmd.Stderr = screen, screen
-	err = cmd.Run()
-	shown := screen.shown.String()
-	if err != nil {
-		m.T.Fatalf("$ %s\n%s\n%v", lines, shown, err)
-	}
-	m.T.Logf("$ %s\n%s", lines, shown)
-	return shown
+	return strings.ReplaceAll(m.Paste(lines, env...), "\r", "")
 }
 
 // replay pastes the lines of a transcript that begin with the prompt "# ". The last of them must exit with this code. The terminal must
@@ -80,23 +59,6 @@ func replay(m *machine.Machine, transcript string, code int) {
 	if !regexp.MustCompile("^" + want + "$").MatchString(words(shown)) {
 		m.T.Errorf("the page has:\n%s\ngolem prints:\n%s", printed, shown)
 	}
-}
-
-// An approver reads a terminal, and types "yes" at each of golem's questions.
-type approver struct {
-	keys     io.Writer
-	shown    strings.Builder
-	answered int
-}
-
-func (a *approver) Write(p []byte) (int, error) {
-	a.shown.Write(p)
-	for ; a.answered < strings.Count(a.shown.String(), `Type "yes"`); a.answered++ {
-		if _, err := io.WriteString(a.keys, "yes\n"); err != nil {
-			return 0, err
-		}
-	}
-	return len(p), nil
 }
 
 var fencedBlock = regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```$")

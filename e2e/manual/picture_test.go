@@ -22,7 +22,7 @@ func TestTheREADMEsPictureIsWhatGolemPrints(t *testing.T) {
 	var recording strings.Builder
 	for _, command := range []string{"golem apply web.hcl", "golem rollback"} {
 		recording.WriteString("\x1b[1;36m# " + command + "\x1b[0m\n")
-		recording.WriteString(record(m, "stty cols "+columns+"; unset NO_COLOR; "+command, "TERM=xterm", "LANG=C.UTF-8") + "\n")
+		recording.WriteString(m.Paste("stty cols "+columns+"; unset NO_COLOR; "+command, "TERM=xterm", "LANG=C.UTF-8") + "\n")
 	}
 	harness.Says(t, m.Page(8080), "<h1>Hello from ")
 
