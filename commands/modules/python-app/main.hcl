@@ -83,18 +83,11 @@ directory "data" {
   mode  = "0750"
 }
 
-# The code and its build may hold secrets, so only the application and nginx can enter.
+# The code may hold secrets, so only the application can enter.
 directory "private" {
-  for_each = toset([local.code, local.dir])
-  path     = each.key
-  group    = var.name
-  mode     = "0750"
-}
-
-access "nginx" {
-  path  = local.dir
-  user  = "www-data"
-  perms = "x"
+  path  = local.code
+  group = var.name
+  mode  = "0750"
 }
 
 git "code" {
@@ -134,6 +127,19 @@ file "scripts" {
   source   = "${each.key}.sh"
   mode     = "0755"
   diff     = "brief"
+}
+
+# A build may hold secrets, too. nginx gets its right before the directory closes, since it may be serving files from there.
+access "nginx" {
+  path  = local.dir
+  user  = "www-data"
+  perms = "x"
+}
+
+directory "releases" {
+  path  = local.dir
+  group = var.name
+  mode  = "0750"
 }
 
 file "settings" {
