@@ -3,6 +3,7 @@ package modules
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -12,6 +13,13 @@ import (
 
 // beforeChangelog is the commit of golem 1.6.0.
 const beforeChangelog = "0f131158"
+
+const shopExtras = `migrate = [["true"]]
+checkpoint = ["database:shop"]
+static = { "/static/" = "static" }`
+
+// askedPages are the pages that the client asks for during the upgrade. Each answer of the first one is a visit.
+var askedPages = []string{"shop.test/", "shop.test/static/logo", "notes.test/"}
 
 // An upgradedServer has the example server of 1.6.0 with all other modules, in a git repository.
 type upgradedServer struct {
@@ -26,14 +34,14 @@ func TestAServerOfTheLastReleaseFollowsTheChangelogAndLosesNothing(t *testing.T)
 	s := setUpWithLastRelease(t)
 	s.Sh(withRelease + "golem restic run | grep 'Backup 1 is whole'")
 	snapshot, saved, savedVisits := snapshotFiles(s.Machine)[0], s.data(), s.visits()
-	harness.Says(t, s.get("notes.test", "/files/private/list"), "200")
+	harness.Says(t, s.get("notes.test/files/private/list"), "200")
 
 	answered := s.whileAsked(s.followChangelog)
-	wantWords(s.Machine, "the data", s.data(), strings.Join(strings.Fields(saved), " "))
+	wantWords(s.Machine, "the data", s.data(), oneLine(saved))
 	if got := s.visits(); got < savedVisits+answered {
 		t.Errorf("the shop has %d visits, but had %d and answered %d more", got, savedVisits, answered)
 	}
-	harness.Says(t, s.get("notes.test", "/files/private/list"), "403")
+	harness.Says(t, s.get("notes.test/files/private/list"), "403")
 	s.client.logsIn(login{user: "ada", key: "ada"})
 	s.Settled()
 	s.commit()
@@ -44,12 +52,12 @@ func TestAServerOfTheLastReleaseFollowsTheChangelogAndLosesNothing(t *testing.T)
 
 	s.Sh("echo lost >/var/lib/notes-uploads/picture; mariadb ledger -e 'DELETE FROM prices'")
 	s.Must("golem", "restic", "restore", snapshot, "--all")
-	wantWords(s.Machine, "the data of the old snapshot", s.data(), strings.Join(strings.Fields(saved), " "))
+	wantWords(s.Machine, "the data of the old snapshot", s.data(), oneLine(saved))
 	wantWords(s.Machine, "the visits of the old snapshot", fmt.Sprint(s.visits()), fmt.Sprint(savedVisits))
 
 	t.Log(s.Golem(0, "rollback", "--auto-approve", "--data-from", "2").Stdout)
 	wantWords(s.Machine, "the orders of the old checkpoint", s.SQL("postgresql", "shop", "TABLE orders"), "first")
-	harness.Says(t, s.get("shop.test", "/"), "200")
+	harness.Says(t, s.get("shop.test/"), "200")
 }
 
 // setUpWithLastRelease has golem 1.6.0 apply the server, and then release the shop once more, which takes a checkpoint.
@@ -60,6 +68,7 @@ func setUpWithLastRelease(t *testing.T) *upgradedServer {
 	steps, _, _ = strings.Cut(steps, "\n## ")
 	m.NewMachineID()
 	m.Sh("apt-get install -y -qq --no-install-recommends python3 jq >/dev/null 2>&1")
+	m.Write(shopRepository+"/static/logo", "logo")
 	addShop(m)
 	commit(m, "/srv/repo/notes", map[string]string{"index.html": "notes", "files/private/.htaccess": "Require all denied\n", "files/private/list": "names"})
 	m.StartDocker()
@@ -70,7 +79,7 @@ func setUpWithLastRelease(t *testing.T) *upgradedServer {
 	m.Check(err)
 	m.Write(machine.Site+"/main.hcl", string(example)+harness.ReadPage(t, "../testdata/changelog-server.hcl"))
 	s.edit(`name = "server"`, `name = "web"`)
-	s.edit(`scroll "app" {`, `scroll "app" {`+"\n"+`migrate = [["true"]]`+"\n"+`checkpoint = ["database:shop"]`)
+	s.edit(`scroll "app" {`, `scroll "app" {`+"\n"+shopExtras)
 	s.edit("restore    = var.restore", `restore = "none"`+"\n"+`ignore = ["/srv"]`)
 	m.Write(machine.Site+"/compose.yaml", `{ services: { web: { image: "`+machine.PodImage+`", command: [serve, "80", tool], ports: ["8080:80"] } } }`)
 	m.Write(machine.Site+"/test.auto.vars.hcl", fmt.Sprintf("repository = %q\ndomain = \"shop.test\"\nbackup_%s\nbackup_%s\n%s\n",
@@ -103,7 +112,8 @@ func (s *upgradedServer) followChangelog() {
 	s.edit(`file "/etc/token" {`, `file "/etc/token" {`+"\n"+s.lineOf("A file with a secret", "mode ="))
 	s.edit(`scroll "ledger" {`, `scroll "ledger" {`+"\n"+s.lineOf("`mariadb` before", "require_tls ="))
 	s.edit(`scroll "notes-site" {`, `scroll "notes-site" {`+"\n"+s.lineOf("`site` asked for the passwords", "trusted_proxies")+` = ["127.0.0.1"]`)
-	s.paste("modules")
+	_, afterGrant, _ := strings.Cut(s.paste("modules"), "created access:"+shopDir)
+	harness.Says(s.T, afterGrant, "changed directory:"+shopDir) // the client would miss so short a gap
 	harness.SaysAll(s.T, s.paste("backup"), "Backup 2 is whole", "is verified")
 	s.paste("status")
 	if s.Run("cmp", "/usr/local/bin/golem", "/usr/local/lib/golem-restic/golem").Code != 0 {
@@ -153,42 +163,45 @@ func (s *upgradedServer) visits() (count int) {
 	return count
 }
 
-// request returns a shell line that asks a site, follows its redirect to HTTPS, and prints the status and the domain.
-func request(domain, path string) string {
-	return fmt.Sprintf(`curl -skL -m 60 -o /dev/null -u 'ada:open sesame' --connect-to ::%s: -w '%%{http_code} %s\n' http://%[2]s%s`, machine.HostAddress, domain, path)
+// request returns a shell line that asks for a page, follows a redirect to HTTPS, and prints the status and the page.
+func request(page string) string {
+	return fmt.Sprintf(`curl -skL -m 60 -o /dev/null -u 'ada:open sesame' --connect-to ::%s: -w '%%{http_code} %s\n' http://%[2]s`, machine.HostAddress, page)
 }
 
-func (s *upgradedServer) get(domain, path string) string {
+func (s *upgradedServer) get(page string) string {
 	s.T.Helper()
-	return s.client.Must("sh", "-c", request(domain, path))
+	return s.client.Must("sh", "-c", request(page))
 }
 
-// whileAsked has the client ask each site without a pause while work runs. Each request must succeed. It returns the number of the
+// whileAsked has the client ask for each page without a pause while work runs. Each request must succeed. It returns the number of the
 // shop's answers.
 func (s *upgradedServer) whileAsked(work func()) int {
 	s.T.Helper()
 	const answers, stop = "/run/answers", "/run/stop-asking"
 	s.Write(answers, "")
 	loops := ""
-	for _, domain := range []string{"shop.test", "notes.test"} {
-		loops += fmt.Sprintf("until [ -e %s ]; do %s; sleep 0.05; done >>%s &\n", stop, request(domain, "/"), answers)
+	for _, page := range askedPages {
+		loops += fmt.Sprintf("until [ -e %s ]; do %s; sleep 0.05; done >>%s &\n", stop, request(page), answers)
 	}
 	visitor := s.Start(s.client.Argv("sh", "-c", loops+"wait")...)
-	s.Until("both sites have answered", func() bool {
-		return strings.Contains(s.Read(answers), "shop.test") && strings.Contains(s.Read(answers), "notes.test")
+	s.Until("each page has an answer", func() bool {
+		return !slices.ContainsFunc(askedPages, func(page string) bool { return !strings.Contains(s.Read(answers), page+"\n") })
 	})
-	container := s.Must("docker", "inspect", "--format={{.Id}} {{.State.StartedAt}}", strings.TrimSpace(s.Must("docker", "ps", "-q")))
+	const showContainer = "docker inspect --format='{{.Id}} {{.State.StartedAt}}' $(docker ps -q)"
+	container := s.Sh(showContainer)
 	work()
 	s.Write(stop, "")
 	s.Check(visitor.Wait())
-	wantOutput(s.Machine, "docker inspect --format='{{.Id}} {{.State.StartedAt}}' $(docker ps -q)", container)
+	wantOutput(s.Machine, showContainer, container)
 	counts := map[string]int{}
 	for line := range strings.Lines(s.Read(answers)) {
 		counts[strings.TrimSpace(line)]++
 	}
 	s.T.Logf("answers: %v", counts)
-	if len(counts) != 2 || counts["200 shop.test"] == 0 || counts["200 notes.test"] == 0 {
-		s.T.Errorf("requests were lost: %v", counts)
+	for answer, count := range counts {
+		if !strings.HasPrefix(answer, "200 ") {
+			s.T.Errorf("%d requests were lost: %s", count, answer)
+		}
 	}
-	return counts["200 shop.test"]
+	return counts["200 "+askedPages[0]]
 }
