@@ -159,7 +159,7 @@ func TestTheImagesJournalLiesInTheImage(t *testing.T) {
 func TestExamplesAreFormattedAndTheirVariablesRequired(t *testing.T) {
 	for _, name := range []string{
 		"hardened-server", "dotfiles", "image", "nginx-site", "release", "hardening", "binary-service", "web-sites",
-		"postgresql", "web-app", "server", "mail", "dns", "monitoring",
+		"postgresql", "web-app", "server", "mail", "dns", "monitoring", "enterprise-linux",
 	} {
 		harness.Call{}.Must(t, 0, "fmt", "--check", "../../examples/"+name)
 		if _, err := os.Stat("../../examples/" + name + "/README.md"); err != nil {
