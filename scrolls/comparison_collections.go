@@ -11,9 +11,14 @@ import (
 
 // isCollection reports whether c compares a value that has elements with a literal in brackets or braces.
 func (s sides) isCollection(c comparison) bool {
+	return c.hasLiteralCollection() && len(s.others) == 1 && s.subject.CanIterateElements()
+}
+
+// hasLiteralCollection reports whether c is an == or != with a literal in brackets or braces.
+func (c comparison) hasLiteralCollection() bool {
 	switch c.other.(type) {
 	case *hclsyntax.TupleConsExpr, *hclsyntax.ObjectConsExpr:
-		return c.operator != "contains" && len(s.others) == 1 && !s.subject.IsNull() && s.subject.CanIterateElements()
+		return c.operator != "contains"
 	}
 	return false
 }

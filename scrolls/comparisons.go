@@ -27,10 +27,7 @@ type comparison struct {
 // asComparison returns the comparison that a node is, if any.
 func asComparison(node hclsyntax.Node) (c comparison, ok bool) {
 	switch n := node.(type) {
-	case *hclsyntax.BinaryOpExpr:
-		if n.Op != hclsyntax.OpEqual && n.Op != hclsyntax.OpNotEqual {
-			return c, false
-		}
+	case *equality:
 		c = comparison{n.Range(), "==", n.LHS, n.RHS}
 		if n.Op == hclsyntax.OpNotEqual {
 			c.operator = "!="
@@ -58,7 +55,8 @@ type sides struct {
 func (c comparison) evaluate(ctx *hcl.EvalContext) (s sides, ok bool) {
 	subject, subjectDiags := c.subject.Value(ctx)
 	other, otherDiags := c.other.Value(ctx)
-	if subjectDiags.HasErrors() || otherDiags.HasErrors() {
+	mayGetVerdict := !subject.IsNull() && (subject.Type().IsPrimitiveType() || c.hasLiteralCollection())
+	if subjectDiags.HasErrors() || otherDiags.HasErrors() || !mayGetVerdict {
 		return s, false
 	}
 	s.isSecret = subject.ContainsMarked() || other.ContainsMarked()
@@ -71,7 +69,7 @@ func (c comparison) evaluate(ctx *hcl.EvalContext) (s sides, ok bool) {
 		s.others = other.AsValueSlice()
 	}
 	s.others = slices.DeleteFunc(s.others, cty.Value.IsNull)
-	return s, !s.subject.IsNull() && s.subject.Type().IsPrimitiveType() && len(s.others) > 0
+	return s, s.subject.Type().IsPrimitiveType() && len(s.others) > 0
 }
 
 func isList(t cty.Type) bool { return t.IsTupleType() || t.IsListType() || t.IsSetType() }
@@ -164,7 +162,7 @@ func (e *evaluator) judgeComparisons(expr hcl.Expression, ctx *hcl.EvalContext, 
 			continue
 		}
 		pure := withoutFunctions(ctx) // a function that reads a file would record that input again
-		pure.Functions = pureFunctions()
+		pure.Functions = e.pure
 		if v, isJudged := j.judge(c, pure); isJudged {
 			if from := (origin{module: e.module, at: e.current}); v.what != "" && !slices.Contains(known.origins, from) {
 				known.origins = append(known.origins, from)

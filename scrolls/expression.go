@@ -26,6 +26,7 @@ type evaluator struct {
 	files   *sourceFiles
 
 	facts cty.Value
+	pure  map[string]function.Function // the load's functions that read no file
 	// module is the module being loaded. ctx is its evaluation context, or a child context that adds `each`.
 	module  *scope
 	ctx     *hcl.EvalContext

@@ -8,6 +8,8 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"fmt"
+	"maps"
+	"slices"
 	"unicode/utf8"
 
 	"github.com/bmatcuk/doublestar/v4"
@@ -25,7 +27,8 @@ func (e *evaluator) functions() map[string]function.Function {
 
 // fastFunctions returns the same functions for a load.
 func (e *evaluator) fastFunctions() map[string]function.Function {
-	return e.addFileFuncs(funcs.Fast(), funcs.FastWithReturnType)
+	e.pure = funcs.Fast()
+	return e.addFileFuncs(maps.Clone(e.pure), funcs.FastWithReturnType)
 }
 
 // A functionMaker builds a function with a fixed return type.
@@ -35,7 +38,7 @@ type functionMaker func(cty.Type, []function.Parameter, funcs.Body) function.Fun
 // module's directory, and the contents become part of the scroll's digest.
 func (e *evaluator) addFileFuncs(all map[string]function.Function, newTemplateFunc functionMaker) map[string]function.Function {
 	fileFunc := func(encode func(name string, data []byte) (string, error)) function.Function {
-		return funcs.WithReturnType(cty.String, funcs.StringParams("path"), func(args []cty.Value) (cty.Value, error) {
+		return e.diskFunc(cty.String, funcs.StringParams("path"), func(args []cty.Value) (cty.Value, error) {
 			name := args[0].AsString()
 			data, marks, err := e.readFile(name)
 			if err != nil {
@@ -49,9 +52,12 @@ func (e *evaluator) addFileFuncs(all map[string]function.Function, newTemplateFu
 		})
 	}
 	sum := func(fn func([]byte) []byte, encode func([]byte) string) function.Function {
-		return funcs.OfString("path", func(name string) (string, error) {
-			data, _, err := e.readFile(name) // a hash shows nothing of the file
-			return encode(fn(data)), err
+		return e.diskFunc(cty.String, funcs.StringParams("path"), func(args []cty.Value) (cty.Value, error) {
+			data, _, err := e.readFile(args[0].AsString()) // a hash shows nothing of the file
+			if err != nil {
+				return cty.NilVal, function.NewArgError(0, err)
+			}
+			return cty.StringVal(encode(fn(data))), nil
 		})
 	}
 	all["file"] = fileFunc(utf8Text)
@@ -66,6 +72,21 @@ func (e *evaluator) addFileFuncs(all map[string]function.Function, newTemplateFu
 	all["fileset"] = e.fileSetFunc()
 	all["templatefile"], all["templatestring"] = e.templateFuncs(all, newTemplateFunc)
 	return all
+}
+
+// diskFunc builds a function whose first argument is a path. The function remembers its last results for each module's
+// directory, so that a loop reads a file once.
+func (e *evaluator) diskFunc(result cty.Type, takes []function.Parameter, body funcs.Body) function.Function {
+	var recent funcs.RecentCalls[cty.Value]
+	return funcs.WithReturnType(result, takes, func(args []cty.Value) (cty.Value, error) {
+		name := args[0].AsString()
+		key := slices.Concat(args, []cty.Value{cty.StringVal(e.absPath(name)), cty.StringVal(e.digestName(name))})
+		value, err := recent.Result(key, func() (cty.Value, error) { return body(args) })
+		if !e.isRemotePath(name) { // another instance of the module may have read the file first
+			e.module.recordRead(name)
+		}
+		return value, err
+	})
 }
 
 // utf8Text decodes a file's contents to a string. It rejects text that HCL's Unicode normalization would alter.
@@ -112,7 +133,7 @@ func (e *evaluator) fileExistsFunc() function.Function {
 
 // fileSetFunc returns the function fileset, which lists the regular files under a directory that match a pattern.
 func (e *evaluator) fileSetFunc() function.Function {
-	return funcs.WithReturnType(cty.Set(cty.String), funcs.StringParams("path", "pattern"), func(args []cty.Value) (cty.Value, error) {
+	return e.diskFunc(cty.Set(cty.String), funcs.StringParams("path", "pattern"), func(args []cty.Value) (cty.Value, error) {
 		dir, pattern := args[0].AsString(), args[1].AsString()
 		answer, err := e.queryDisk(diskGlob, dir, pattern)
 		switch {

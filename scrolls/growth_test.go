@@ -2,6 +2,7 @@ package scrolls
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -42,12 +43,21 @@ func TestAnInstanceDoesNotPayForAWholeCollection(t *testing.T) {
 		`[merge(local.sites, { a = 1 })[each.key], sort(local.names)[0], coalesce(local.sites, {})[each.key]]`,
 		`[try(local.sites, {})[each.key], can(local.sites)]`,
 		`(true ? local.sites : {})[each.key]`,
+		`[local.sites == null, local.names != [] && local.sites == local.map, keys(local.sites) == local.names]`,
+		`lookup(local.sites, each.key, null) == null`,
+		`[jsondecode(file("sites.json"))[each.key], filesha256("sites.json")]`,
+		`contains(fileset(".", "s*"), each.key)`,
 		`templatestring("$${lookup(sites, name).port}", { sites = local.sites, name = each.key })`,
 	} {
 		allocations := func(n int) float64 {
-			text := sitesScroll(n, expression)
+			files, ports := map[string]string{"scroll.hcl": sitesScroll(n, expression)}, make([]string, n)
+			for i := range n {
+				files[fmt.Sprint("s", i)], ports[i] = "", fmt.Sprintf(`"s%d": %[1]d`, i)
+			}
+			files["sites.json"] = "{" + strings.Join(ports, ",") + "}"
+			dir := write(t, files)
 			return testing.AllocsPerRun(1, func() {
-				if _, err := loadText(t, text); err != nil {
+				if _, err := loadDir(dir); err != nil {
 					t.Fatal(err)
 				}
 			})
@@ -58,19 +68,58 @@ func TestAnInstanceDoesNotPayForAWholeCollection(t *testing.T) {
 	}
 }
 
-// The masker and the hints know only golem's conditional, so a parsed file must have no other.
-func TestEachConditionalIsReplaced(t *testing.T) {
+func TestALoopReadsAFileOnceForEachDirectory(t *testing.T) {
+	const scroll = `scroll "outer" {
+  file "site" {
+    for_each = toset(["a", "b", "c"])
+    path     = "/${each.key}"
+    content  = "${file("name")} ${file("/etc/name")}"
+  }
+}
+scroll "inner" { source = "./inner" }
+`
+	dir := write(t, map[string]string{
+		"scroll.hcl": scroll, "name": "outer", "inner/name": "inner", "inner/main.hcl": `file "/inner" { content = file("name") }`,
+	})
+	reads := 0
+	s, err := loadDir(dir, func(o *Options) {
+		o.HostDisk = func(q DiskQuery) (DiskAnswer, error) {
+			if q.Op == diskRead {
+				reads++
+			}
+			return DiskAnswer{Data: []byte("host")}, nil
+		}
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []any
+	for _, leaf := range s.Leaves {
+		for _, g := range leaf.Glyphs {
+			got = append(got, g.Attrs["content"])
+		}
+	}
+	if want := []any{"outer host", "outer host", "outer host", "inner"}; !slices.Equal(got, want) || reads != 1 {
+		t.Errorf("%q after %d reads on the host; want %q after one", got, reads, want)
+	}
+}
+
+// The masker and the hints know only golem's conditional and equality, so a parsed file must have no others.
+func TestEachConditionalAndEqualityIsReplaced(t *testing.T) {
 	const text = `a = IF
 b = [IF, (IF), f(IF), x[IF], x[*][IF], "${IF}", "-${IF}", { IF = IF }, p ? IF : IF, "%{if IF}${IF}%{endif}", "%{for x in IF}%{if p}-%{endif}%{endfor}"]
 c = { for x in IF : IF => IF if IF }
 `
-	file, diags := parseFile([]byte(strings.ReplaceAll(text, "IF", "p ? 1 : 2")), "a.hcl")
+	file, diags := parseFile([]byte(strings.ReplaceAll(text, "IF", "p == q != r && s == t ? 1 == 2 : 2 != 1")), "a.hcl")
 	if diags.HasErrors() {
 		t.Fatal(diags)
 	}
 	_ = hclsyntax.VisitAll(file.Body.(*hclsyntax.Body), func(node hclsyntax.Node) hcl.Diagnostics {
 		if _, ok := node.(*hclsyntax.ConditionalExpr); ok {
 			t.Errorf("HCL's conditional is left at %s", node.Range())
+		}
+		if binary, ok := node.(*hclsyntax.BinaryOpExpr); ok && binary.Op != hclsyntax.OpLogicalAnd {
+			t.Errorf("HCL's equality is left at %s", node.Range())
 		}
 		return nil
 	})

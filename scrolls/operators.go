@@ -8,9 +8,9 @@ import (
 	"golem/scrolls/funcs"
 )
 
-// replaceOperators puts golem's own division, modulo and conditional into a parsed expression.
+// replaceOperators puts golem's own division, modulo, equality and conditional into a parsed expression.
 func replaceOperators(expr hclsyntax.Expression) hclsyntax.Expression {
-	replaceConditional(&expr)
+	replaceAt(&expr)
 	_ = hclsyntax.VisitAll(expr, func(node hclsyntax.Node) hcl.Diagnostics {
 		replaceOperator(node)
 		return nil
@@ -18,35 +18,38 @@ func replaceOperators(expr hclsyntax.Expression) hclsyntax.Expression {
 	return expr
 }
 
-// replaceOperator makes a division or modulo reject a zero divisor, and replaces the conditionals among a node's children.
-// It covers each place where the grammar allows a conditional without parentheses.
+// replaceOperator makes a division or modulo reject a zero divisor, and replaces the equalities and conditionals among a
+// node's children. The cases cover each place where the grammar allows one of the two without parentheses.
 func replaceOperator(node hclsyntax.Node) {
 	switch n := node.(type) {
 	case *hclsyntax.BinaryOpExpr:
 		guardDivision(n)
+		replaceAt(&n.LHS, &n.RHS)
+	case *equality:
+		replaceAt(&n.LHS, &n.RHS)
 	case *hclsyntax.Attribute:
-		replaceConditional(&n.Expr)
+		replaceAt(&n.Expr)
 	case *hclsyntax.ParenthesesExpr:
-		replaceConditional(&n.Expression)
+		replaceAt(&n.Expression)
 	case *hclsyntax.IndexExpr:
-		replaceConditional(&n.Key)
+		replaceAt(&n.Key)
 	case *hclsyntax.TemplateWrapExpr:
-		replaceConditional(&n.Wrapped)
+		replaceAt(&n.Wrapped)
 	case *hclsyntax.ObjectConsKeyExpr:
-		replaceConditional(&n.Wrapped)
+		replaceAt(&n.Wrapped)
 	case *conditional:
-		replaceConditional(&n.Condition, &n.TrueResult, &n.FalseResult)
+		replaceAt(&n.Condition, &n.TrueResult, &n.FalseResult)
 	case *hclsyntax.ForExpr:
-		replaceConditional(&n.CollExpr, &n.KeyExpr, &n.ValExpr, &n.CondExpr)
+		replaceAt(&n.CollExpr, &n.KeyExpr, &n.ValExpr, &n.CondExpr)
 	case *hclsyntax.TemplateExpr:
-		replaceConditionals(n.Parts)
+		replaceEach(n.Parts)
 	case *hclsyntax.TupleConsExpr:
-		replaceConditionals(n.Exprs)
+		replaceEach(n.Exprs)
 	case *hclsyntax.FunctionCallExpr:
-		replaceConditionals(n.Args)
+		replaceEach(n.Args)
 	case *hclsyntax.ObjectConsExpr:
 		for i := range n.Items {
-			replaceConditional(&n.Items[i].ValueExpr)
+			replaceAt(&n.Items[i].ValueExpr)
 		}
 	}
 }
@@ -60,18 +63,42 @@ func guardDivision(binary *hclsyntax.BinaryOpExpr) {
 	}
 }
 
-func replaceConditionals(all []hclsyntax.Expression) {
+func replaceEach(all []hclsyntax.Expression) {
 	for i := range all {
-		replaceConditional(&all[i])
+		replaceAt(&all[i])
 	}
 }
 
-func replaceConditional(places ...*hclsyntax.Expression) {
+func replaceAt(places ...*hclsyntax.Expression) {
 	for _, place := range places {
-		if original, ok := (*place).(*hclsyntax.ConditionalExpr); ok {
+		switch original := (*place).(type) {
+		case *hclsyntax.ConditionalExpr:
 			*place = &conditional{ConditionalExpr: original}
+		case *hclsyntax.BinaryOpExpr:
+			if original.Op == hclsyntax.OpEqual || original.Op == hclsyntax.OpNotEqual {
+				*place = &equality{original, funcs.Remembering(original.Op.Impl.Call)}
+			}
 		}
 	}
+}
+
+// An equality takes the place of each == and != in a loaded file. HCL's own walks a large operand in each round of a loop.
+type equality struct {
+	*hclsyntax.BinaryOpExpr
+	compare funcs.Body
+}
+
+// Value implements hcl.Expression.
+func (q *equality) Value(ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
+	left, right := evaluateOnce(q.LHS, ctx), evaluateOnce(q.RHS, ctx)
+	if len(left.diags)+len(right.diags) == 0 {
+		if result, err := q.compare([]cty.Value{left.value, right.value}); err == nil {
+			return result, nil
+		}
+	}
+	prepared := *q.BinaryOpExpr // HCL words the errors
+	prepared.LHS, prepared.RHS = left, right
+	return prepared.Value(ctx)
 }
 
 // A conditional takes the place of each hclsyntax.ConditionalExpr in a loaded file. HCL's own needs quadratic time to

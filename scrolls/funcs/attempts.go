@@ -15,7 +15,7 @@ func newAttemptFuncs() (try, can function.Function) {
 }
 
 // An attempter evaluates expressions that may fail, and remembers which large results are wholly known.
-type attempter struct{ recent recentCalls[bool] }
+type attempter struct{ recent RecentCalls[bool] }
 
 func (a *attempter) try(expressions []cty.Value) (cty.Value, error) {
 	for _, expression := range expressions {

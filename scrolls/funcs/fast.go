@@ -14,7 +14,7 @@ import (
 func Fast() map[string]function.Function {
 	all, shortcuts := Pure(), newShortcuts()
 	for name, fn := range all {
-		body := remembering(converting(fn, withUnifiedArgs(name, fn.Call)))
+		body := Remembering(converting(fn, withUnifiedArgs(name, fn.Call)))
 		if shortcut := shortcuts[name]; shortcut != nil {
 			body = withShortcut(fn, shortcut, body)
 		}

@@ -16,13 +16,13 @@ const (
 	maxRecentCalls = 8
 )
 
-// remembering returns a Body that reuses the results of body's last calls with a large argument.
-func remembering(body Body) Body {
+// Remembering returns a Body that reuses the results of body's last calls with a large argument.
+func Remembering(body Body) Body {
 	type outcome struct {
 		value cty.Value
 		err   error
 	}
-	var recent recentCalls[outcome]
+	var recent RecentCalls[outcome]
 	return func(args []cty.Value) (cty.Value, error) {
 		if !slices.ContainsFunc(args, isLarge) {
 			return body(args)
@@ -35,8 +35,8 @@ func remembering(body Body) Body {
 	}
 }
 
-// recentCalls holds the last results of one pure function.
-type recentCalls[T any] struct {
+// RecentCalls holds the last results of one function.
+type RecentCalls[T any] struct {
 	mu    sync.Mutex
 	calls []call[T] // the last used first
 }
@@ -46,19 +46,28 @@ type call[T any] struct {
 	result T
 }
 
-// result returns the result of an earlier call with the same arguments, or else calls compute.
-func (r *recentCalls[T]) result(args []cty.Value, compute func() T) T {
+// Result returns the result of an earlier call with the same arguments, or else calls compute. A failure is not kept.
+func (r *RecentCalls[T]) Result(args []cty.Value, compute func() (T, error)) (T, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	at := slices.IndexFunc(r.calls, func(c call[T]) bool { return slices.EqualFunc(c.args, args, isSameValue) })
 	if at < 0 {
-		fresh := call[T]{args, compute()}
+		fresh, err := compute()
+		if err != nil {
+			return fresh, err
+		}
 		at = min(len(r.calls), maxRecentCalls-1)
-		r.calls = append(r.calls[:at], fresh)
+		r.calls = append(r.calls[:at], call[T]{args, fresh})
 	}
 	found := r.calls[at]
 	r.calls = slices.Insert(slices.Delete(r.calls, at, at+1), 0, found)
-	return found.result
+	return found.result, nil
+}
+
+// result is Result for a computation that cannot fail.
+func (r *RecentCalls[T]) result(args []cty.Value, compute func() T) T {
+	found, _ := r.Result(args, func() (T, error) { return compute(), nil })
+	return found
 }
 
 // isSameValue reports whether a and b are equal, with their marks. Large collections count only if they are one in memory.

@@ -60,7 +60,7 @@ func sliceShortcut(args []cty.Value) (cty.Value, bool, error) {
 }
 
 // A searcher finds values in large lists, through an index for each list.
-type searcher struct{ recent recentCalls[*indexedList] }
+type searcher struct{ recent RecentCalls[*indexedList] }
 
 // An indexedList has a wholly known list's index, and the marks of the list and all its elements.
 type indexedList struct {

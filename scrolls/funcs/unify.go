@@ -8,7 +8,7 @@ import (
 )
 
 // A Unifier prepares the two results of one conditional, and remembers its last large ones. Goroutines may share it.
-type Unifier struct{ recent recentCalls[[2]cty.Value] }
+type Unifier struct{ recent RecentCalls[[2]cty.Value] }
 
 // Prepare returns a and b in a form that cty unifies quickly, to the same result.
 func (u *Unifier) Prepare(a, b cty.Value) (cty.Value, cty.Value) {
