@@ -7,8 +7,7 @@ import (
 )
 
 // A memo caches the parsed values of the last few texts, because each edit parses its input and its output several
-// times. It keeps a copy of each text as the key. Callers must not modify the values. Errors and very large texts are
-// not cached.
+// times. It keeps a copy of each text as the key. Callers must not modify the values. Errors are not cached.
 type memo[T any] struct {
 	mu   sync.Mutex
 	last []parsedText[T] // the newest first
@@ -19,9 +18,10 @@ type parsedText[T any] struct {
 	value T
 }
 
-// maxTexts and maxMemo limit the number and the total size of cached texts. One edit needs two texts: its input and its
-// output.
+// maxTexts and maxMemo limit the number and the total size of cached texts. minTexts stay whatever their size, since one
+// edit needs its input and its output.
 const (
+	minTexts = 2
 	maxTexts = 8
 	maxMemo  = 8 << 20
 )
@@ -45,14 +45,11 @@ func (m *memo[T]) of(text []byte, read func([]byte) (T, error)) (T, error) {
 
 // remember caches the parsed value of text, and evicts the oldest entries beyond the limits.
 func (m *memo[T]) remember(text []byte, value T) {
-	if len(text) > maxMemo/2 {
-		return
-	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	keep, size := []parsedText[T]{{append([]byte{}, text...), value}}, len(text)
 	for _, s := range m.last {
-		if size += len(s.text); size > maxMemo || len(keep) == maxTexts {
+		if size += len(s.text); (size > maxMemo && len(keep) >= minTexts) || len(keep) == maxTexts {
 			break
 		}
 		keep = append(keep, s)

@@ -57,3 +57,20 @@ func TestALargeTOMLTextNamesThePlaceOfItsError(t *testing.T) {
 		}
 	}
 }
+
+func TestTheTwoTextsOfAnEditAreParsedOnceWhateverTheirSize(t *testing.T) {
+	var texts memo[byte]
+	parsed := ""
+	for _, letter := range "ababcba" {
+		got, err := texts.of([]byte(strings.Repeat(string(letter), maxMemo)), func(text []byte) (byte, error) {
+			parsed += string(text[0])
+			return text[0], nil
+		})
+		if err != nil || rune(got) != letter {
+			t.Fatalf("%c, %v; want %c", got, err, letter)
+		}
+	}
+	if want := "abca"; parsed != want {
+		t.Errorf("parsed %s, want %s", parsed, want)
+	}
+}

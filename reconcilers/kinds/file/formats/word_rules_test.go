@@ -1,6 +1,9 @@
 package formats
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func withWord(word string) Wish    { return Wish{Word: word} }
 func withoutWord(word string) Wish { return Wish{Word: word, Absent: true} }
@@ -194,4 +197,14 @@ func TestACureWithAVariableIsNoTemplate(t *testing.T) {
 	runEditorCases(t, []editorCase{
 		{"ini", "myhostname = a\n", on("postfix", "myhostname", Wish{Value: "${mydomain}", Member: true}), `doubt: word = "$${mydomain}"`},
 	})
+}
+
+func TestDroppingOneWordDoesNotSplitTheValueForEachWord(t *testing.T) {
+	w := Wish{Word: "-Xmx2g", Prefix: "-Xmx"}
+	value := strings.Repeat("-server ", 500) + "-Xmx1g"
+	got := ""
+	allocations := testing.AllocsPerRun(1, func() { got = new(wordEdit).drop(splitterFor(value, w, ""), value, w.Word, w) })
+	if !strings.HasSuffix(got, "-server -Xmx2g") || allocations > 5000 {
+		t.Errorf("%.0f allocations, and the value ends in %q", allocations, got[len(got)-20:])
+	}
 }

@@ -262,8 +262,8 @@ type droppedWord struct {
 // drop returns a value without the words that w drops. The wanted word takes the place of the last, unless it has a place.
 func (e *wordEdit) drop(p splitter, text, spelled string, w Wish) string {
 	e.Separator = strings.Join(p.marks, "")
-	for i := len(p.split(text)) - 1; i >= 0; i-- {
-		words := p.split(text)
+	words := p.split(text)
+	for i := len(words) - 1; i >= 0; i-- {
 		if i >= len(words) || !w.Drops(words[i].word) {
 			continue
 		}
@@ -283,6 +283,7 @@ func (e *wordEdit) drop(p splitter, text, spelled string, w Wish) string {
 		} else {
 			text, e.isPlaced, e.HasReplaced = text[:words[i].from]+spelled+text[words[i].to:], true, true
 		}
+		words = p.split(text)
 	}
 	return text
 }
