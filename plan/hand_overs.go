@@ -81,7 +81,8 @@ func handOverOf(a *state.Applied, giver *standing, all []*standing) *state.HandO
 	}
 	for _, heir := range all {
 		isEitherInRun := giver.IsInRun || heir.IsInRun
-		if heir == giver || heir.held[a.Key] != nil || !isEitherInRun {
+		mayTake := len(heir.Glyphs) > 0 && heir.held[a.Key] == nil
+		if heir == giver || !mayTake || !isEitherInRun {
 			continue
 		}
 		g := cmp.Or(heir.successorOf(a), heir.replacementOf(a))
@@ -104,9 +105,12 @@ func (s *standing) replacementOf(a *state.Applied) *scrolls.OutlinedGlyph {
 	if a.Sort != port.PathSort || !port.FormOf(a.Glyph).IsBase() || a.Glyph.HasForeignShare() {
 		return nil
 	}
+	parts := a.Key.Parts()
 	for _, kind := range port.Kinds() {
-		key := scrolls.MakeKey(kind.Name, a.Key.Parts()...)
-		if kind.Sort == port.PathSort && s.declared[key] != nil && s.held[key] == nil {
+		if kind.Sort != port.PathSort {
+			continue
+		}
+		if key := scrolls.MakeKey(kind.Name, parts...); s.declared[key] != nil && s.held[key] == nil {
 			return s.declared[key][0]
 		}
 	}
