@@ -5,6 +5,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 
 	"golem/internal/pattern"
 	"golem/reconcilers/host/rootfs"
@@ -71,6 +72,17 @@ func Read(root rootfs.Root, replaced map[string]string) Config {
 // tokenForm matches a comment, a quoted word, the end of a directive, or a bare word.
 var tokenForm = pattern.Of(`#.*|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[;{}]|(?:\$\{\w+\}|\\.|[^\s;{])+`)
 
+// knownTokens has the tokens of each text that has been read. A run reads the whole configuration twice for each site, and once for each leaf.
+var knownTokens sync.Map
+
+func tokensOf(text string) []string {
+	tokens, isKnown := knownTokens.Load(text)
+	if !isKnown {
+		tokens, _ = knownTokens.LoadOrStore(text, tokenForm().FindAllString(text, -1))
+	}
+	return tokens.([]string)
+}
+
 func (p *parser) readFile(file string) {
 	if slices.Contains(p.reading, file) {
 		return
@@ -81,7 +93,7 @@ func (p *parser) readFile(file string) {
 		text = p.root.Read(file)
 	}
 	var words []string
-	for _, token := range tokenForm().FindAllString(text, -1) {
+	for _, token := range tokensOf(text) {
 		switch token[0] {
 		case '#':
 			continue
