@@ -24,6 +24,7 @@ type leafGroup struct {
 	written       []writtenLeaf // the leaves that wait for the action, in source order
 	isPart        bool          // the leaves are some of a group that has failed
 	isStillDown   bool          // the unit has failed even after the group's undo
+	tester        configTester
 }
 
 // A writtenLeaf is a leaf of a group whose files have passed the unit's configuration test.
@@ -154,7 +155,7 @@ func (g *leafGroup) testConfig(ctx context.Context) error {
 	if unit == "" {
 		return nil
 	}
-	if err := testConfig(ctx, g.x.world, g.action.Action, unit); err != nil {
+	if err := g.tester.test(ctx, g.x.world, g.action.Action, unit); err != nil {
 		return &stepError{g.action.Glyph.Key, err}
 	}
 	return nil

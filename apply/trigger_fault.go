@@ -307,7 +307,7 @@ func (s *triggerSearch) tryUnit(mustFire, isQuick bool) error {
 		fire(other)
 	}
 	if isRefusedAtOnce(s.failure) && !x.triggers.Waits(id) {
-		return cmp.Or(failure, testConfig(ctx, x.world, t.Action, s.unit.Name))
+		return cmp.Or(failure, new(configTester).test(ctx, x.world, t.Action, s.unit.Name))
 	}
 	if mustFire {
 		x.triggers.Renew(id)

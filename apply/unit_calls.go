@@ -69,10 +69,13 @@ func awaitStoppedUnits(ctx context.Context, w *port.World, units ...string) (fai
 	return systemd.StaysDown(ctx, w, units...)
 }
 
-// testConfig runs the configuration tests that precede a unit's reload or restart, and nothing else.
-func testConfig(ctx context.Context, w *port.World, action, unit string) error {
+// A configTester tests the configuration of one unit, several times.
+type configTester struct{ checker systemd.ConfigChecker }
+
+// test runs the configuration tests that precede the unit's reload or restart, and nothing else.
+func (c *configTester) test(ctx context.Context, w *port.World, action, unit string) error {
 	defer w.Forget()
-	return systemd.CheckConfig(ctx, w, action, unit)
+	return c.checker.Check(ctx, w, action, unit)
 }
 
 // startNotedUnit starts the units of a note that went down, and watches the noted unit. It returns the units that it leaves

@@ -2,6 +2,7 @@ package units
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -92,7 +93,7 @@ func wantAnswers(m *machine.Machine, answers ...string) {
 	m.T.Helper()
 	for i, answer := range answers {
 		m.Until(fmt.Sprintf("s%d answers %s", i+1, answer), func() bool {
-			script := fmt.Sprintf(`exec 3<>/dev/tcp/127.0.0.1/%d; printf 'GET / HTTP/1.0\r\n\r\n' >&3; cat <&3`, 8001+i)
+			script := fmt.Sprintf(`exec 3<>/dev/tcp/127.0.0.1/%d; printf 'GET / HTTP/1.0\r\nHost: s%d.test\r\n\r\n' >&3; cat <&3`, 8001+i, i+1)
 			return strings.HasSuffix(m.Run("bash", "-c", script).Stdout, "\r\n"+answer)
 		})
 	}
@@ -117,6 +118,20 @@ func TestRealServersWhoseFilesSpanLeaves(t *testing.T) {
 		t.Errorf("two runs reload nginx %d times", n)
 	}
 	m.Destroy()
+
+	t.Log("more sites cost no more queries of systemd")
+	m.Write("/usr/local/bin/systemctl", "#!/bin/sh\necho \"$1\" >>/run/calls\nexec /usr/bin/systemctl \"$@\"\n")
+	m.Must("chmod", "+x", "/usr/local/bin/systemctl")
+	queries := func(sites int) int {
+		m.Declare("policy { stays_up = \"0s\" }\n" + siteLeaves(slices.Repeat([]string{"a"}, sites)...))
+		m.Write("/run/calls", "")
+		m.Apply()
+		defer m.Destroy()
+		return strings.Count(m.Read("/run/calls"), "show\n")
+	}
+	if few, many := queries(2), queries(6); few == 0 || many > few {
+		t.Errorf("%d queries for two sites, and %d for six", few, many)
+	}
 
 	t.Log("a bad line in one leaf does not stay, nor take another leaf's Redis down")
 	app := func(value string) string {

@@ -47,6 +47,14 @@ func (e *RefusedError) Hint() string {
 // fails, or gives no answer within the policy's timeout. It ignores a test that cannot run on this host. An undo waits only
 // briefly for an answer, and then goes ahead with a note. nginx is also refused if a domain would lose its valid certificate.
 func CheckConfig(ctx context.Context, w *port.World, verb, id string) error {
+	return new(ConfigChecker).Check(ctx, w, verb, id)
+}
+
+// A ConfigChecker repeats CheckConfig for one unit while only files change, and asks systemd about that unit only once.
+type ConfigChecker struct{ unit *Unit }
+
+// Check is CheckConfig.
+func (c *ConfigChecker) Check(ctx context.Context, w *port.World, verb, id string) (err error) {
 	if verb != "restart" && verb != "reload" {
 		return nil
 	}
@@ -54,10 +62,12 @@ func CheckConfig(ctx context.Context, w *port.World, verb, id string) error {
 	if len(tests) == 0 {
 		return nil
 	}
-	u, err := Find(ctx, w, id)
-	if err != nil {
-		return err
+	if c.unit == nil {
+		if c.unit, err = Find(ctx, w, id); err != nil {
+			return err
+		}
 	}
+	u := c.unit
 	for _, t := range tests {
 		if main := strings.Replace(t.Unit, ".service", "@-.service", 1); main == u.ID || slices.Contains(u.Pulls, main) {
 			t.Unit = main // before Debian 13, Postfix's daemon runs in postfix@-.service
