@@ -53,6 +53,7 @@ func allParts(golem string) []part {
 		{"image", hasNoWatch(imageTable)},
 		{"growth", hasNoWatch(func() (string, error) { return growthTable(golem) })},
 		{"collections", hasNoWatch(func() (string, error) { return collectionsTable(golem) })},
+		{"features", hasNoWatch(func() (string, error) { return featuresTable(golem) })},
 		{"start", hasNoWatch(func() (string, error) { return startTable(golem) })},
 		{"booted", hasNoWatch(bootedTable)},
 		{"backup-memory", hasNoWatch(backupMemoryText)},

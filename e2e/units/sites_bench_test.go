@@ -41,26 +41,22 @@ func siteTools() (all []siteTool) {
 			},
 		},
 	}
-	now, released := golemTool("golem", "golem", ""), golemTool("released", "/root/released", "")
-	leaves := func(header string) func([]string) string {
-		return func(answers []string) string { return header + siteLeaves(answers...) }
-	}
+	now := golemTool("golem", "golem", "")
+	leaves := func(answers []string) string { return now.header + siteLeaves(answers...) }
 	modules := func(answers []string) string {
 		return now.header + forEachSite("scroll \"s%[1]d\" {\n  source = \"./modules/site\"\n  domains = [\"s%[1]d.test\"]\n"+
 			"  port = %[2]d\n  ipv6 = false\n  root = \"/var/www/%[3]s\"\n}\n")(answers)
 	}
 	return append(all,
-		siteTool{"golem", now.file, leaves(now.header), now.change, now.rollback},
+		siteTool{"golem", now.file, leaves, now.change, now.rollback},
 		siteTool{"golem-modules", now.file, modules, now.change, now.rollback},
-		siteTool{"released", released.file, leaves(released.header), released.change, released.rollback},
 	)
 }
 
 // BenchmarkTwelveSites changes all of twelve sites, rolls that back, and changes one. Each site is a leaf that reloads nginx.
 func BenchmarkTwelveSites(b *testing.B) {
 	m := puppetHost(b, "nginx")
-	m.CopyIn(machine.ReleasedGolem(b, "552d565e"), "/root/released")
-	m.Sh("chmod +x /root/released; mkdir -p " + machine.Site + "; golem add site " + machine.Site + " >/dev/null\n" +
+	m.Sh("mkdir -p " + machine.Site + "; golem add site " + machine.Site + " >/dev/null\n" +
 		"for answer in old new; do mkdir /var/www/$answer; printf $answer >/var/www/$answer/index.html; done")
 	old, changed := strings.Fields(strings.Repeat("old ", 12)), strings.Fields(strings.Repeat("new ", 12))
 	oneChanged := slices.Replace(slices.Clone(old), 4, 5, "new")
