@@ -3,7 +3,7 @@ package commands
 import "runtime/debug"
 
 // versionNumber is golem's version, tagged in git with a "v" prefix. .ci/package/version parses this constant.
-const versionNumber = "1.6.0"
+const versionNumber = "2.0.0"
 
 // version is the full version of this golem. Main sets it.
 var version = versionNumber
