@@ -31,15 +31,17 @@ func ReadCandidates(journal HistoryReader, snap *state.Snapshot) (Candidates, er
 	if err != nil {
 		return nil, err
 	}
-	newestRun, releasedAt := "", map[string]int{}
+	var newest state.Run
+	lastRuns, releasedAt := map[string]state.Run{}, map[string]int{}
 	for i, rev := range all {
-		if newestRun = rev.Lineage; rev.ChangesScroll() {
+		newest, lastRuns[rev.Lineage] = rev.Run, rev.Run
+		if rev.ChangesScroll() {
 			releasedAt[rev.Lineage] = i + 1
 		}
 	}
 	if snap.Dead != nil {
-		newestRun = snap.Dead.Run.Lineage
-		releasedAt[newestRun] = len(all) + 1
+		newest = snap.Dead.Run
+		releasedAt[newest.Lineage] = len(all) + 1
 	}
 	slices.SortStableFunc(names, func(a, b string) int { return releasedAt[b] - releasedAt[a] })
 	var every, inUse Candidates
@@ -49,7 +51,7 @@ func ReadCandidates(journal HistoryReader, snap *state.Snapshot) (Candidates, er
 			return nil, err
 		}
 		every = append(every, Candidate{name, isDestroyed})
-		if !isDestroyed || name == newestRun {
+		if !isDestroyed || belongsTo(lastRuns[name], newest) {
 			inUse = append(inUse, Candidate{name, isDestroyed})
 		}
 	}
@@ -57,6 +59,29 @@ func ReadCandidates(journal HistoryReader, snap *state.Snapshot) (Candidates, er
 		return every, nil
 	}
 	return inUse, nil
+}
+
+// belongsTo reports whether a scroll's last run is the host's newest one. A command for several scrolls counts as one run, and
+// so does a rollback that has undone only a part of that command.
+func belongsTo(last, newest state.Run) bool {
+	id := last.Origin.Run
+	isSameCommand := id != "" && (id == newest.Origin.Run || id == newest.Origin.Undoes)
+	return last.Lineage == newest.Lineage || isSameCommand
+}
+
+// passOverDestroyed drops the runs of the destroyed scrolls that are no candidates. A scroll that has left its host's list
+// keeps its runs, since its undo is part of a release.
+func (past *PastRuns) passOverDestroyed(journal HistoryReader, snap *state.Snapshot) error {
+	candidates, err := ReadCandidates(journal, snap)
+	if err != nil {
+		return err
+	}
+	for _, newest := range past.Newest {
+		if newest.IsDestroy && !newest.HasLeft && !candidates.Has(newest.Lineage) {
+			past.Undoable = slices.DeleteFunc(past.Undoable, func(run PastRun) bool { return run.Lineage == newest.Lineage })
+		}
+	}
+	return nil
 }
 
 // scrollNames returns the sorted names of the scrolls that have had a run.

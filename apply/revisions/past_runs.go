@@ -61,6 +61,7 @@ type PastRun struct {
 	Versions      string `json:"Versions"`      // the commits of checkouts and the "latest" package versions that the run chose
 	FollowsSource bool   `json:"FollowsSource"` // the run chose a new version for an unchanged glyph
 	IsRollback    bool   `json:"IsRollback"`    // somebody ran golem rollback
+	IsDestroy     bool   `json:"IsDestroy"`     // the run was a destroy
 	IsFirst       bool   `json:"IsFirst"`       // no earlier run has changed the scroll
 	IsInterrupted bool   `json:"IsInterrupted"` // the run awaits recovery
 	HasLeft       bool   `json:"HasLeft"`       // the scroll was undone, because it left its host's list
@@ -100,6 +101,9 @@ func (s Selection) ReadPastRuns(journal *state.Reader, name string) (*PastRuns, 
 		if at := slices.IndexFunc(past.Newest, func(run PastRun) bool { return run.Lineage == lineage }); at >= 0 {
 			past.Newest[at].HasLeft, past.Newest[at].Position = listing.HasLeft, listing.Position
 		}
+	}
+	if name == "" && s.Commit == "" {
+		return past, past.passOverDestroyed(journal, snap)
 	}
 	return past, nil
 }
@@ -202,6 +206,7 @@ func newPastRun(rev *state.Revision) PastRun {
 	return PastRun{
 		Lineage: rev.Lineage, Revision: rev.Number, Started: rev.Run.Started, Origin: rev.Run.Origin,
 		Commit: releasedCommit(rev), Digest: rev.Run.Digest, IsRollback: rev.Run.GoesBack() && !IsAutoRollback(rev),
+		IsDestroy: rev.Run.Command == "destroy",
 	}
 }
 

@@ -114,6 +114,46 @@ func TestTheTableOfARollbackLacksAScrollThatStaysRetired(t *testing.T) {
 	saysNot(t, table, "redis")
 }
 
+func TestARollbackPassesOverADestroyedScrollOnceTheHostHasHadALaterRun(t *testing.T) {
+	bothWays(t, listed, func(t *testing.T, w way) {
+		release := func(number string) {
+			w.scroll("app", `file "/etc/release" { content = "`+number+`" }`)
+			w.commit()
+			w.run(0, "apply", yes)
+		}
+		release("1")
+		release("2")
+		w.Write("trial/main.hcl", `name = "trial"`+"\n"+`file "/etc/trial" { content = "1" }`)
+		w.run(0, "apply", yes, "../trial")
+		w.run(0, "destroy", yes, "../trial")
+		w.run(0, "rollback", yes)
+		w.has("web1", "etc/trial", "1")
+
+		w.run(0, "destroy", yes, "../trial")
+		release("3")
+		w.run(0, "rollback", yes)
+		w.run(0, "rollback", yes)
+		w.has("web1", "etc/trial", absent)
+		w.has("web1", "etc/release", "1")
+	})
+}
+
+func TestADestroyOfSeveralScrollsAsksToDestroyAndComesBackWhole(t *testing.T) {
+	bothWays(t, listed, func(t *testing.T, w way) {
+		w.run(0, "apply", yes)
+		shown := w.approve("destroy")
+		harness.SaysAll(t, shown, "golem destroy", "Destroy all of this")
+		for _, ofApply := range []string{"golem plan", "Apply ", "no longer in the scroll"} {
+			saysNot(t, shown, ofApply)
+		}
+		w.has("web1", "etc/app", absent)
+		w.run(0, "rollback", yes)
+		for _, name := range []string{"common", "app", "redis"} {
+			w.has("web1", "etc/"+name, "1")
+		}
+	})
+}
+
 func TestAScrollWithANewNameKeepsItsGlyphs(t *testing.T) {
 	bothWays(t, listed, func(t *testing.T, w way) {
 		w.commit("app/main.hcl", `name = "app"`+"\n"+movingBlocks)
