@@ -255,7 +255,7 @@ func updateLedger(w *port.World, t *port.Turn) error {
 		if !t.Acts {
 			t.Changes[i].Verb = "forget"
 		}
-		t.Changes[i].Reason = "stays, because it holds managed files"
+		t.Changes[i].Reason = "stays as long as it holds managed files"
 		t.Changes[i].After = map[string]any{"type": string(host.Dir), "mode": fmt.Sprintf("%04o", node.Mode)}
 	}
 	return nil
