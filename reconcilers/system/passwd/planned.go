@@ -172,6 +172,9 @@ func checkPathOrder(w *port.World, g *scrolls.Glyph, attr, p string) error {
 	if n, err := w.Look(at.Real); err != nil || n.Type != host.Absent {
 		return err
 	}
+	if comesAsParent := !w.Leads(g.Key, at.Real); comesAsParent {
+		return nil
+	}
 	for _, key := range w.Claims(at.Real) {
 		if !w.Before(g.Key, key) {
 			continue
