@@ -92,3 +92,20 @@ func TestAnApplicationLosesAndLeaksNothingByDefault(t *testing.T) {
 	h.Destroy()
 	h.Sh("! ls /etc/nginx/golem-*")
 }
+
+func TestTheFirstReleaseOfASlowApplicationIsNoFailure(t *testing.T) {
+	t.Parallel()
+	h := &appHost{Machine: machine.ServerHost(t)}
+	h.commit("")
+	slow := func(name, module, port string, inputs ...string) string {
+		return use(h.Machine, name, module, append(inputs, `name = "`+name+`"`, fromGit, "port = "+port, `health = "/"`,
+			`command = ["sh", "-c", "sleep 15; exec python3 -m http.server --bind 127.0.0.1 `+port+`"]`)...)
+	}
+	h.Declare(slow("shop", "app", "3000", `packages = ["python3"]`) + slow("wiki", "python-app", "3001", "requirements = null"))
+	h.Apply()
+	for _, unit := range []string{"shop", "wiki"} {
+		if starts := strings.Count(h.Must("journalctl", "-u", unit), "Started "+unit); starts != 1 {
+			t.Errorf("%s has started %d times", unit, starts)
+		}
+	}
+}

@@ -310,10 +310,11 @@ check "unit" {
   unit = var.name
 }
 
+# A refused port lets golem wait for a slow start, which the failure of a command cannot.
 check "tcp" {
   description = "${var.name} listens on port ${var.port}"
 
-  when    = var.port != null && var.health == null
+  when    = var.port != null && (var.health == null || !local.has_socket)
   address = "127.0.0.1:${var.port}"
 }
 
