@@ -167,6 +167,8 @@ func rewordFlagError(c *cli.Command, parseErr error) error {
 			why = "write a duration, like 30s or 5m"
 		case strings.HasPrefix(why, "strconv.ParseInt: "):
 			why = "write a whole number"
+		case why == "can't duplicate this flag":
+			return command.Usagef(c, "--%s is given twice; run one command for each", name)
 		case why == "parse error": // a boolean flag
 			return command.Usagef(c, "--%s takes no value", name)
 		}

@@ -203,7 +203,11 @@ func ShowRevision(r *state.Revision, steps []*state.Step, previous *state.Revisi
 // Text prints the revision's details.
 func (d *RevisionDoc) Text(out *Printer) error {
 	b := &strings.Builder{}
-	fmt.Fprintf(b, "%s  %s  %s by %s, golem %s\n", out.Bold(Printable(d.ID)), d.At, strings.TrimSuffix(d.outcomeText(), hostWorseSuffix), d.author(), Printable(d.Version))
+	outcome := strings.TrimSuffix(d.outcomeText(), hostWorseSuffix)
+	if d.Command == "destroy" {
+		outcome = "destroy " + outcome
+	}
+	fmt.Fprintf(b, "%s  %s  %s by %s, golem %s\n", out.Bold(Printable(d.ID)), d.At, outcome, d.author(), Printable(d.Version))
 	if d.Source != "" {
 		fmt.Fprintf(b, "from %s\n", d.sourceText())
 	}
@@ -231,7 +235,11 @@ func (d *RevisionDoc) Text(out *Printer) error {
 		default:
 			became += " (" + string(c.Status) + ")"
 		}
-		line := fmt.Sprintf("  %s %s", out.coloredSymbol(c.Op), out.width.LabeledText(Printable(c.Key), strings.TrimSpace(became), 4))
+		symbol := out.coloredSymbol(c.Op)
+		if isForgotten := c.Op == state.Remove && !c.Changed && c.Status == state.Done; isForgotten {
+			symbol = verbForget.symbol()
+		}
+		line := fmt.Sprintf("  %s %s", symbol, out.width.LabeledText(Printable(c.Key), strings.TrimSpace(became), 4))
 		changes = append(changes, strings.TrimRight(line, " "))
 	}
 	layout.Section(b, "Changes", changes)

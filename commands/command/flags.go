@@ -30,7 +30,7 @@ func GlobalFlags() []cli.Flag {
 		&cli.StringFlag{Name: "state", Usage: "use the journal `FILE`", Sources: cli.EnvVars("GOLEM_STATE")},
 		&cli.StringFlag{Name: "root", Usage: "work on the file tree in `DIR`, as for an image build"},
 		&cli.BoolFlag{Name: "for-image", Usage: "prepare this system for its first boot", Sources: cli.EnvVars("GOLEM_FOR_IMAGE")},
-		&cli.StringFlag{Name: "name", Usage: "the scroll's `NAME`, instead of the one written in it"},
+		&cli.StringFlag{Name: "name", Usage: "the scroll's `NAME`, instead of the one written in it", OnlyOnce: true},
 		&cli.StringSliceFlag{Name: "var", Usage: "set a variable: `NAME=VALUE`; may be repeated"},
 		&cli.StringSliceFlag{Name: "var-file", Usage: "read variables from `FILE`; may be repeated"},
 		&cli.StringFlag{Name: "identity", Usage: "`FILE` with age keys, for --var-file", Sources: cli.EnvVars("GOLEM_IDENTITY")},

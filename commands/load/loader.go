@@ -290,10 +290,13 @@ func (l *Loader) AddHint(err error) error {
 	return err
 }
 
-// UnknownNameError reports that a command which needs only the scroll's name could not load the scroll.
-func UnknownNameError(verb string) error {
-	return phrases.WithHint(
+// WithNameHint adds the next step to the load error of a command that needs only the scroll's name.
+func WithNameHint(err error, verb string) error {
+	if errors.As(err, new(*command.UsageError)) {
+		return err
+	}
+	return errors.Join(err, phrases.WithHint(
 		verb+": golem cannot read the scroll, so it does not know its name",
 		"golem "+verb+" --name NAME works without the scroll",
-	)
+	))
 }

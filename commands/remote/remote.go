@@ -206,7 +206,7 @@ func (s scrollSource) load(ctx context.Context, h *fleet.Host, r fleet.RemoteSou
 
 func (s scrollSource) addHint(err error) error {
 	if s.need == ScrollName {
-		return errors.Join(err, load.UnknownNameError(s.commandName))
+		return load.WithNameHint(err, s.commandName)
 	}
 	return s.loader.AddHint(err)
 }

@@ -2,7 +2,6 @@ package runcmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/urfave/cli/v3"
@@ -140,7 +139,7 @@ func (pl *planner) loadGoal(ctx context.Context) (goal, error) {
 	setGCPace(gcPace{minGrowth: growthWhileLoading})
 	if g.scroll, err = loadScroll(ctx); err != nil {
 		if g.destroy {
-			return g, errors.Join(err, load.UnknownNameError(g.command))
+			return g, load.WithNameHint(err, g.command)
 		}
 		return g, pl.loader.AddHint(err)
 	}

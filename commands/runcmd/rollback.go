@@ -224,7 +224,7 @@ func (opts *rollbackOptions) findGoal(ctx context.Context, env *command.Env, loa
 			return g, env.Usagef("there is no scroll %s; to roll back to that revision, write --to %[1]s", path)
 		}
 		if err != nil {
-			return g, errors.Join(err, load.UnknownNameError("rollback"))
+			return g, load.WithNameHint(err, "rollback")
 		}
 		g.lineage = scroll.Name
 	}

@@ -249,13 +249,17 @@ func updateLedger(w *port.World, t *port.Turn) error {
 	t.Acts = host.Differs(t.Replacement.From, node) != ""
 	t.Replacement.To, t.Leaves = node, node
 	t.SetLedger(w, dir, &body)
+	const reason = "stays as long as it holds managed files"
+	for i := range t.Step.Glyphs {
+		t.Step.Glyphs[i].Reason, t.Step.Glyphs[i].Changed = reason, t.Acts
+	}
 	for i := range t.Changes {
 		t.Changes[i].Effect = port.EffectWrite
 		t.Changes[i].Verb = "change"
 		if !t.Acts {
 			t.Changes[i].Verb = "forget"
 		}
-		t.Changes[i].Reason = "stays as long as it holds managed files"
+		t.Changes[i].Reason = reason
 		t.Changes[i].After = map[string]any{"type": string(host.Dir), "mode": fmt.Sprintf("%04o", node.Mode)}
 	}
 	return nil
