@@ -75,8 +75,8 @@ var All = [...]Equivalent{
 	{"htpasswd", "Run htpasswd in a command that has capture = true, with the password in stdin.", "apache"},
 
 	{"mysql_db mysql_database", `Use a database: database "shop" { engine = "mariadb" }.`, "database"},
-	{"postgresql_db postgresql_database", `Use a database: database "shop" { engine = "postgresql" }.`, "database"},
-	{"mysql_user mysql_grant postgresql_user postgresql_privs", "Use a database_user, with its engine, password and grants.", "database_user"},
+	{"postgresql_db postgresql_database postgres_db postgres_database", `Use a database: database "shop" { engine = "postgresql" }.`, "database"},
+	{"mysql_user mysql_grant postgresql_user postgresql_role postgresql_privs postgres_user postgres_role", "Use a database_user, with its engine, password and grants.", "database_user"},
 	{"docker docker_container podman_container", "Use a container, with its image.", "container"},
 	{"docker_network podman_network", "Use a network.", "network"},
 	{"docker_compose docker_compose_v2", "Use a compose, with the project's directory as its source.", "compose"},
