@@ -48,6 +48,10 @@ func followREADME(t *testing.T, m *machine.Machine, p *manualPage) {
 			t.Errorf("make %s: %v\n%s", target[1], err, out)
 		}
 	}
+	m.Write("/root/blocks/main.hcl", `name = "blocks"`+"\n"+p.snippet("blocks"))
+	m.Write("/root/blocks/token.tftpl", "${token}")
+	m.Write("/root/blocks/ada.pub", "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJx0vXq0n5q8bQnX3eYt5g6rVh8b0Yd2n9u3kQw1cM7p ada@desk\n")
+	harness.Says(t, m.Golem(0, "validate", "--var", "token=a secret", "/root/blocks").Stdout, "valid")
 	m.Write("/root/web.hcl", p.snippet("scroll"))
 	replay(m, p.snippet("plan"), 0)
 	paste(m, "golem apply web.hcl")
