@@ -52,7 +52,8 @@ func (s *survey) displaced() []file {
 		case !f.isEdited() || s.staysInPlace(f) || f.Node.SameContent(saved):
 			return true
 		case f.role == beside && s.restores != nil:
-			return !isSaved || f.Node.SameContent(original)
+			movesBack := f.Node.SameContent(original) && !s.staysInPlace(s.files[withoutSuffix(f.Path)])
+			return !isSaved || movesBack
 		case f.role == beside: // rpm overwrites an older copy
 			return !s.files[withoutSuffix(f.Path)].isEdited()
 		}
