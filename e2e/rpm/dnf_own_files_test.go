@@ -1,6 +1,7 @@
 package rpm
 
 import (
+	"strings"
 	"testing"
 
 	"golem/e2e/internal/machine"
@@ -21,7 +22,8 @@ func testOwnFiles(_ *testing.T, m *machine.Machine) {
 	m.BuildRPM("app", "2", sha512+toySpec("", "%config(noreplace) "+kept, "%config "+replaced))
 	m.BuildRPM("app", "3", toySpec("Requires: app-conf"))
 	m.BuildRPM("app-conf", "3", toySpec("", "%config(noreplace) "+kept, "%config "+replaced))
-	m.Publish("agent-1", "agent-2", "app-1", "app-2", "app-3", "app-conf-3")
+	m.BuildRPM("vendor-agent", "1", specHeader+strings.TrimPrefix(agentBody, "Requires: nodejs\n"))
+	m.Publish("vendor-agent-1", "agent-1", "agent-2", "app-1", "app-2", "app-3", "app-conf-3")
 	serveRepositoryByHTTP(m)
 	m.Must("dnf", "-qy", "install", "app-1")
 	list := func() string {
@@ -56,6 +58,8 @@ func testOwnFiles(_ *testing.T, m *machine.Machine) {
 		m.Sh("rm -r /opt/agent " + unit + " " + plain)
 	})
 
+	step(m, "a hand-made unit comes back as it was", testOwnUnit)
+
 	step(m, "a file that the run has just written stays", func(_ *testing.T, m *machine.Machine) {
 		applyText(m, `file "`+settings+`" { content = "golem" }`+"\n"+`dnf "agent" {}`)
 		m.Holds(settings, "golem")
@@ -86,4 +90,25 @@ func testOwnFiles(_ *testing.T, m *machine.Machine) {
 		m.Write(kept, "1\n")
 		wantFiles(m, found)
 	})
+}
+
+func testOwnUnit(_ *testing.T, m *machine.Machine) {
+	const id, agent = "vendor-agent.service", "dnf \"vendor-agent\" {}\n"
+	const static = "[Service]\nExecStart=/bin/sleep infinity\n"
+	want := func(state string) {
+		m.T.Helper()
+		if now := m.Sh("echo $(systemctl is-enabled " + id + ") $(systemctl is-active " + id + ")"); now != state+"\n" {
+			m.T.Fatalf("the unit is %q, and not %q", now, state)
+		}
+	}
+	for _, file := range []string{"/usr/lib/systemd/system/" + id, "/etc/systemd/system/" + id} {
+		m.Write(file, static+"[Install]\nWantedBy=multi-user.target\n")
+		m.Sh("systemctl daemon-reload; systemctl enable --now " + id)
+		failingText(m, 3, hurried+agent+`command "fail" { run = "false" }`)
+		want("enabled active")
+		applyText(m, agent)
+		wantText(m, destroyText(m), "restart "+id+" the host's own unit comes back")
+		want("enabled active")
+		m.Sh("systemctl disable --now " + id + "; rm " + file + "; systemctl daemon-reload")
+	}
 }

@@ -46,7 +46,7 @@ func (Reconciler) Capture(ctx context.Context, w *port.World, store port.Store, 
 		if s.From.Files, err = s.store(store); err != nil {
 			return err
 		}
-		if s.From.Dirs = s.dirs; len(s.To) == 0 {
+		if s.From.Dirs, s.From.OwnUnits = s.dirs, s.ownUnits; len(s.To) == 0 {
 			s.From.Units = s.units
 		}
 		if err := originals.complete(s); err != nil {

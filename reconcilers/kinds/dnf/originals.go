@@ -223,6 +223,11 @@ func (all *originals) complete(c *survey) error {
 	if leavesOriginal && o.Found.Dirs == nil {
 		o.Found.Dirs = c.From.Dirs
 	}
+	for _, u := range c.From.OwnUnits {
+		if _, isListed := o.Found.ownUnit(u.ID); !isListed {
+			o.Found.OwnUnits = append(o.Found.OwnUnits, u)
+		}
+	}
 	// While the package is removed, a missing path says nothing about the original.
 	isRemoved := len(o.Found.Packages) > 0 && len(c.From.Packages) == 0
 	for _, f := range c.From.Files {

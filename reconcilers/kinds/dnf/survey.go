@@ -63,6 +63,8 @@ type survey struct {
 	files  map[string]file
 	*shipment
 	units []unit
+	// ownUnits is for snapshot.OwnUnits.
+	ownUnits []unit
 	// taken lists the paths that are not yet the package's, and at which the host has a file or its directory.
 	taken []string
 	// dirs is for snapshot.Dirs.
@@ -97,7 +99,7 @@ func surveyAll(ctx context.Context, w *port.World, tx *transaction) (all []*surv
 	}
 	own := installed.divide(contents, all)
 	for _, s := range all {
-		if err := errors.Join(s.observe(own[s.Name]), s.observeUnits(ctx, own[s.Name])); err != nil {
+		if err := errors.Join(s.observe(own[s.Name]), s.observeUnits(ctx, own[s.Name]), s.observeOwnUnits(ctx)); err != nil {
 			return nil, err
 		}
 	}

@@ -21,6 +21,8 @@ type snapshot struct {
 	Dirs []replace.PathNode `json:"dirs,omitempty"`
 	// Units is set only for a package that is removed.
 	Units []unit `json:"units,omitempty"`
+	// OwnUnits has the host's hand-made units whose names an arriving package ships. Its removal would stop and disable them.
+	OwnUnits []unit `json:"own_units,omitempty"`
 }
 
 // A change is the part of a transaction that concerns one name.

@@ -2,8 +2,10 @@ package dnf
 
 import (
 	"context"
+	"path"
 	"slices"
 
+	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/rpm"
 	"golem/reconcilers/system/systemd"
@@ -20,28 +22,69 @@ type unit struct {
 const enabled = "enabled"
 
 // observeUnits fills s.units with the units of the leaving packages.
-func (s *survey) observeUnits(ctx context.Context, contents []rpm.Content) error {
+func (s *survey) observeUnits(ctx context.Context, contents []rpm.Content) (err error) {
 	var paths []string
 	for _, c := range contents {
 		if s.isLeaving(c) {
 			paths = append(paths, c.Path)
 		}
 	}
+	s.units, err = s.unitsIn(ctx, paths)
+	return err
+}
+
+// observeOwnUnits fills s.ownUnits. It leaves out a unit that a glyph manages, because that glyph has its original.
+func (s *survey) observeOwnUnits(ctx context.Context) (err error) {
+	if s.restores != nil {
+		return nil
+	}
+	var paths []string
+	for _, f := range s.contents {
+		dir, id := host.Split(f.Path)
+		if !host.IsUnitDir(dir) || len(s.digests[id]) > 0 || s.w.Record(port.UnitSort, id) != nil {
+			continue
+		}
+		for _, dir := range host.UnitDirs {
+			real, n, err := s.look(path.Join(dir, id))
+			if err != nil {
+				return err
+			}
+			if n.Type == host.File && !isManaged(s.w, real) {
+				paths = append(paths, real)
+			}
+		}
+	}
+	s.ownUnits, err = s.unitsIn(ctx, paths)
+	return err
+}
+
+// ownUnit returns the earlier state of a hand-made unit. The snapshot may be nil.
+func (s *snapshot) ownUnit(id string) (unit, bool) {
+	if s != nil {
+		if at := slices.IndexFunc(s.OwnUnits, func(u unit) bool { return u.ID == id }); at >= 0 {
+			return s.OwnUnits[at], true
+		}
+	}
+	return unit{}, false
+}
+
+// unitsIn returns the state of each unit whose file is among the paths.
+func (s *survey) unitsIn(ctx context.Context, paths []string) (all []unit, _ error) {
 	ids := systemd.UnitsOf(paths)
 	// A drop-in of the package does not make the unit the package's.
 	ids = slices.DeleteFunc(ids, func(id string) bool {
 		return !slices.ContainsFunc(paths, func(path string) bool { _, name, _ := port.CutLast(path, '/'); return name == id })
 	})
 	if len(ids) == 0 || !s.w.Host.Systemd() {
-		return nil
+		return nil, nil
 	}
 	found, err := systemd.FindAll(ctx, s.w, ids...)
 	for _, id := range ids {
 		if u := found[id]; err == nil && u.Known() && u.ID == id {
-			s.units = append(s.units, unit{id, u.File == enabled, u.Running()})
+			all = append(all, unit{id, u.File == enabled, u.Running()})
 		}
 	}
-	return err
+	return all, err
 }
 
 // unitEffects lists the running units that stop or may restart. The rest of the plan treats a removed package's units as gone.
@@ -52,7 +95,16 @@ func (s *survey) unitEffects(w *port.World, key scrolls.Key) (all []port.UnitEff
 			systemd.Removes(w, key, u.ID)
 			effect.Do, effect.Reason = "stop", "its package is removed: "+s.Name
 		}
-		if u.IsRunning {
+		own, isOwn := s.restores.ownUnit(u.ID)
+		if isOwn {
+			effect.Do, effect.Reason = "stop", "the host's own unit comes back, as it was before the package "+s.Name
+		}
+		if own.IsRunning && u.IsRunning {
+			effect.Do = "restart"
+		} else if own.IsRunning {
+			effect.Do = "start"
+		}
+		if u.IsRunning || own.IsRunning {
 			all = append(all, effect)
 		}
 	}
@@ -66,13 +118,15 @@ func (s *survey) unitEffects(w *port.World, key scrolls.Key) (all []port.UnitEff
 	return all
 }
 
-// correctUnits stops the units that a removed package has left running, and restores those of a package that is back.
+// correctUnits stops the units that a removed package has left running. It restores those of a package that is back, and the host's own.
 // If golem has replaced a configuration file, it restarts the running ones, which the scriptlets started with the wrong file.
 func (s *survey) correctUnits(ctx context.Context, changesConfig bool) error {
 	var wished []unit
 	isBack := len(s.To) > 0 && (s.isUndo || len(s.From.Packages) == 0)
-	if s.restores != nil && isBack {
-		wished = s.restores.Units
+	if s.restores != nil {
+		if wished = s.restores.OwnUnits; isBack {
+			wished = slices.Concat(s.restores.Units, wished)
+		}
 	}
 	mayHaveWork := len(wished) > 0 || (len(s.units) > 0 && (len(s.To) == 0 || changesConfig))
 	if !mayHaveWork || !s.w.Host.Systemd() {
@@ -84,14 +138,16 @@ func (s *survey) correctUnits(ctx context.Context, changesConfig bool) error {
 	}
 	systemd.Invalidate(s.w)
 	for _, was := range s.units {
+		own, isOwn := s.restores.ownUnit(was.ID)
+		wasStopped := isOwn && !own.IsRunning
 		switch u, err := systemd.Find(ctx, s.w, was.ID); {
 		case err != nil:
 			return err
-		case u.Running() && !u.Known():
+		case u.Running() && (!u.Known() || wasStopped):
 			if err := systemd.Stop(ctx, s.w, u.ID); err != nil {
 				return err
 			}
-		case was.IsRunning && u.Known() && changesConfig:
+		case was.IsRunning && u.Known() && changesConfig && !wasStopped:
 			if err := systemd.Restart(ctx, s.w, u.ID); err != nil {
 				return err
 			}
