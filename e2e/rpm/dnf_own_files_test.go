@@ -111,4 +111,14 @@ func testOwnUnit(_ *testing.T, m *machine.Machine) {
 		want("enabled active")
 		m.Sh("systemctl disable --now " + id + "; rm " + file + "; systemctl daemon-reload")
 	}
+
+	m.T.Log("The package's unit can be enabled, although the hand-made one cannot. A command hides the package's files from the plan.")
+	m.Write("/usr/lib/systemd/system/"+id, static)
+	defer m.Sh("rm /usr/lib/systemd/system/" + id + "; systemctl daemon-reload")
+	for _, above := range []string{"", "command \"above\" { run = \"true\" }\n"} {
+		applyText(m, hurried+above+agent+`service "`+id+`" { enabled = true }`)
+		want("enabled inactive")
+		destroyText(m)
+		want("static inactive")
+	}
 }

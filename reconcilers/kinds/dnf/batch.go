@@ -90,7 +90,10 @@ func (Reconciler) PlanBatch(ctx context.Context, w *port.World, outs []*port.Tur
 	}
 	if err := b.plan(); err != nil || b.isOpen {
 		b.leaveUnresolved()
-		return b.stopLeaf(err)
+		if err != nil {
+			return b.stopLeaf(err)
+		}
+		return b.guessUnits()
 	}
 	return b.finish()
 }
@@ -247,7 +250,7 @@ func (b *batch) leaveUnresolved() {
 
 // stopLeaf returns err in the form that stops only the batch's leaf. All of dnf's refusals depend on the host and its repositories.
 func (b *batch) stopLeaf(err error) error {
-	if err == nil || b.w.Applying || b.ctx.Err() != nil {
+	if b.w.Applying || b.ctx.Err() != nil {
 		return err
 	}
 	return &port.TurnError{At: port.TurnAt(err), Err: &port.UnavailableError{Err: err}}

@@ -8,6 +8,7 @@ import (
 	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/systemd"
 	"golem/state"
 )
 
@@ -293,6 +294,7 @@ func (b *batch) describeFilesAndUnits() error {
 				"The host already has %s, which the package %s ships, too. rpm may move yours aside, with the suffix .rpmorig. To keep one in place, declare it as a file.",
 				phrases.AndList(paths), s.Name)})
 		}
+		systemd.Overwrites(b.w, s.taken...)
 		out.Units = append(out.Units, s.unitEffects(b.w, b.turns[at].glyph.Key)...)
 	}
 	return nil

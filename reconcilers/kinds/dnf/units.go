@@ -4,6 +4,7 @@ import (
 	"context"
 	"path"
 	"slices"
+	"strings"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -85,6 +86,20 @@ func (s *survey) unitsIn(ctx context.Context, paths []string) (all []unit, _ err
 		}
 	}
 	return all, err
+}
+
+// guessUnits lets the run judge each unit that is named like a new package whose files the plan does not know.
+func (b *batch) guessUnits() error {
+	const dir = "/usr/lib/systemd/system"
+	files, err := b.w.Host.ReadDir(dir)
+	for _, file := range files {
+		stem := strings.TrimSuffix(file, path.Ext(file))
+		isAlike := func(name string) bool { return strings.HasPrefix(stem, name) || strings.HasPrefix(name, stem) }
+		if slices.ContainsFunc(b.view.unresolved, isAlike) {
+			systemd.Overwrites(b.w, path.Join(dir, file))
+		}
+	}
+	return err
 }
 
 // unitEffects lists the running units that stop or may restart. The rest of the plan treats a removed package's units as gone.

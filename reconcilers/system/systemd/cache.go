@@ -21,6 +21,8 @@ type cache struct {
 	coming map[string]string
 	// going maps units to their package's key, if the run removes that package.
 	going map[string]scrolls.Key
+	// overwritten has the host's own files that a package of the run replaces, or may replace.
+	overwritten []string
 }
 
 func cacheOf(w *port.World) *cache {
@@ -148,6 +150,21 @@ func Removes(w *port.World, key scrolls.Key, id string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.going[id] = key
+}
+
+// Overwrites records that a package of the run replaces, or may replace, the host's own files at some paths.
+func Overwrites(w *port.World, paths ...string) {
+	c := cacheOf(w)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.overwritten = append(c.overwritten, paths...)
+}
+
+func overwritten(w *port.World) []string {
+	c := cacheOf(w)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.overwritten
 }
 
 // BroughtBy returns the key of the glyph that creates a unit in this run; "" for none.

@@ -87,14 +87,17 @@ func UnitsOf(files []string) []string {
 
 // IsRewritten reports whether this run writes a unit's file or drop-ins.
 func IsRewritten(w *port.World, id string) bool {
-	for p := range w.Overlay {
+	isOfUnit := func(p string) bool {
 		if !host.HoldsUnits(p) {
-			continue
+			return false
 		}
 		dir, name := host.Split(p)
-		if name == id || name == TemplateOf(id) || strings.HasSuffix(dir, "/"+id+".d") {
+		return name == id || name == TemplateOf(id) || strings.HasSuffix(dir, "/"+id+".d")
+	}
+	for p := range w.Overlay {
+		if isOfUnit(p) {
 			return true
 		}
 	}
-	return false
+	return slices.ContainsFunc(overwritten(w), isOfUnit)
 }
