@@ -170,6 +170,9 @@ func (x *executor) reportApplied(leaf string, turns []*port.Turn) {
 			x.report.Remains = append(x.report.Remains, *left)
 		}
 		x.report.addCommits(leaf, t)
+		if l := x.report.leafByPath[leaf]; l != nil {
+			l.notes = append(l.notes, t.Notes...)
+		}
 		for _, w := range t.Warnings {
 			x.report.addLateWarning(plan.Warning{Leaf: leaf, Key: string(w.Key), Argument: w.Argument, Message: x.plan.Redact(w.Message)})
 		}

@@ -115,6 +115,7 @@ type LeafReport struct {
 	fireCounts        map[scrolls.Key]int // how often each glyph's triggers fired
 	refireCounts      map[scrolls.Key]int // how often each glyph's triggers fired after the leaf's undo
 	commits           []state.CommitRange
+	notes             []string // see port.Turn.Notes
 	undoneSteps       int
 	hasLeftovers      bool // some change has no undo
 	passedChecks      int
@@ -188,7 +189,7 @@ func (r *Report) setPlan(p *plan.Plan) {
 // forgetUndo resets the report of an undone leaf that golem applies again.
 func (l *LeafReport) forgetUndo() {
 	l.Outcome, l.Attempts, l.Failures, l.hasEnded, l.isRepeated = Skipped, 0, []Failure{}, false, true
-	l.undoneSteps, l.passedChecks = 0, 0
+	l.undoneSteps, l.passedChecks, l.notes = 0, 0, nil
 	clear(l.fireCounts)
 	clear(l.refireCounts)
 	for i := range l.Glyphs {

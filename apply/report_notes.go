@@ -8,7 +8,7 @@ import (
 	"golem/reconcilers/verify/effect"
 )
 
-// addClosingNotes adds to the report the events that no leaf reports: kills for memory, denials, unloaded
+// addClosingNotes adds to the report the notes of the leaves, and the events that no leaf reports: kills for memory, denials, unloaded
 // profiles, missing SELinux labels, and the questions that golem could not get answered.
 func (e *engine) addClosingNotes() {
 	r, kernel := e.report, e.kernelLog.End()
@@ -28,6 +28,11 @@ func (e *engine) addClosingNotes() {
 	}
 	notes := e.Host.Unanswered.Take(append(failures, r.Notes...)...)
 	notes = append(append(notes, apparmor.Of(e.Host).Unloaded()...), kernel.Kills()...)
+	for _, l := range r.Leaves {
+		if l.Outcome != RolledBack {
+			notes = append(notes, l.notes...)
+		}
+	}
 	if err := e.Host.Run.Unlabelled; err != nil {
 		notes = append(notes, "golem could not "+err.Error()+". To correct that, "+phrases.HintOf(err)+".")
 	}

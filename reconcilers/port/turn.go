@@ -99,6 +99,8 @@ type Turn struct {
 	// KeptData lists application files that the apply left on the host and that the plan did not mention, like a file that
 	// a service wrote while it stopped.
 	KeptData []Remain
+	// Notes are sentences for the report, about results that the plan could not show. The undo of the leaf drops them.
+	Notes []string
 	// Reboot is the reason why the host needs a reboot after the turn, as a clause, or "". --reboot acts on it.
 	Reboot string
 

@@ -96,6 +96,8 @@ func (b *batch) wasDeferred() bool {
 
 // noteUnplanned gives the report the bad news that a deferred plan did not have.
 func (b *batch) noteUnplanned() {
+	restoresVersion := func(c *change) bool { return len(c.arriving()) > 0 }
+	b.tx.isUnplanned = b.wasDeferred() || (b.isCleanup() && slices.ContainsFunc(b.tx.Changes, restoresVersion))
 	if !b.wasDeferred() {
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/libdnf"
 	"golem/reconcilers/system/systemd"
 	"golem/state"
 )
@@ -262,9 +263,13 @@ func (b *batch) describeOther(entry *port.Change, c *change) (verb, text string)
 	return "upgrades", c.Name + " " + versionsText(from, c.To)
 }
 
+func keyText(k libdnf.Key) string {
+	return fmt.Sprintf("the signing key 0x%s of %s, with the fingerprint %s, from %s", strings.ToUpper(k.ID), k.User, k.Fingerprint, k.URL)
+}
+
 func (b *batch) describeKeys(entry *port.Change) {
 	for _, k := range b.tx.Imports {
-		entry.AddNote(fmt.Sprintf("imports the signing key 0x%s of %s, with the fingerprint %s, from %s", strings.ToUpper(k.ID), k.User, k.Fingerprint, k.URL))
+		entry.AddNote("imports " + keyText(k))
 		port.Fields(entry.After)["imports_keys"] = fingerprintsOf(b.tx.Imports)
 	}
 	for _, k := range b.tx.Drops {

@@ -114,6 +114,9 @@ func (Reconciler) Enact(ctx context.Context, w *port.World, store port.Store, ou
 	if err == nil && len(reply.Errors) > 0 {
 		err = scriptletFailure(reply)
 	}
+	if err == nil && tx.isUnplanned {
+		err = tx.tellResult(ctx, w, outs)
+	}
 	if err == nil {
 		return -1, nil
 	}
@@ -176,6 +179,7 @@ func (tx *transaction) execute(ctx context.Context, w *port.World, keep replace.
 	if err != nil {
 		return reply, err
 	}
+	tx.surveys = surveys
 	for _, s := range surveys {
 		changesConfig, err := s.correct(ctx, keep)
 		if err == nil {

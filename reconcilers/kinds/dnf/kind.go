@@ -10,7 +10,7 @@
 //   - comeback.go installs the dependencies that a removed package has lost since. renames.go follows a package to its successors.
 //   - streams.go enables and resets module streams.
 //   - sweep.go restores a package that had to stay, once the package in its way is gone.
-//   - describe.go writes the plan's entries.
+//   - describe.go writes the plan's entries, and result.go tells the report what the plan could not know.
 //   - enact.go keeps the old package files, runs the transaction, and compares the database with it. survey.go,
 //     files.go and units.go save and restore what rpm does not.
 //   - undo.go runs the inverse transaction, from any state that a transaction has left.

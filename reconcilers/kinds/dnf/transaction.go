@@ -71,8 +71,12 @@ type transaction struct {
 	downloads versions
 	dead      []string
 	isUndo    bool
+	// isUnplanned is true if the plan could not promise the result, so that the report tells it.
+	isUnplanned bool
 	// unplanned has the warnings that a deferred plan could not show.
 	unplanned []string
+	// surveys has the files from before the transaction, once that has run.
+	surveys []*survey
 }
 
 func (tx *transaction) isEmpty() bool { return len(tx.Changes) == 0 && !tx.changesSettings() }
