@@ -133,8 +133,15 @@ func (x *executor) retryUnavailableUndos(ctx context.Context, u *undoRequest) er
 }
 
 // refusedSteps returns the end of a failed batch, from the file that a validate command refused. None of these files
-// was put in place.
+// was put in place. It returns the whole batch if the failure says that it has changed nothing.
 func refusedSteps(batch []*state.Step, failure error) []*state.Step {
+	type refusal interface {
+		error
+		ChangedNothing() bool
+	}
+	if r, ok := errors.AsType[refusal](failure); ok && r.ChangedNothing() {
+		return batch
+	}
 	refused, ok := errors.AsType[*replace.RefusedError](failure)
 	for i, s := range batch {
 		if ok && s.Sort == port.PathSort && s.Resource == refused.Path {

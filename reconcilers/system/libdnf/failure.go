@@ -104,6 +104,9 @@ func (f *Failure) Hint() string {
 // Retryable reports whether a second attempt may succeed. The driver has already waited for a lock, and a scriptlet must not run twice.
 func (f *Failure) Retryable() bool { return f.Kind == NoDownload || (f.IsMissing() && len(f.Dead) > 0) }
 
+// ChangedNothing reports whether dnf has stopped before rpm touched a package. The engine then restarts no unit for the undo.
+func (f *Failure) ChangedNothing() bool { return f.Kind != Failed }
+
 // Diagnose returns the cause, and the end of the scriptlets' output as evidence.
 func (f *Failure) Diagnose() (cause string, found []host.Diagnostic) {
 	if lines := host.LastLines(strings.Join(f.Output, "\n")); len(f.Output) > 0 && len(lines) > 0 {
