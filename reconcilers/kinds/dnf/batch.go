@@ -57,15 +57,16 @@ type batch struct {
 	// isOpen is true if only the run can resolve the transaction.
 	isOpen bool
 	// stays says for a name why its original does not come back.
-	stays        map[string]string
-	irreversible []string
+	stays map[string]string
+	// irreversible says for a name which of its versions cannot come back.
+	irreversible map[string][]string
 	warnings     []string
 }
 
 func newBatch(ctx context.Context, w *port.World, outs []*port.Turn) (b *batch, err error) {
 	b = &batch{
 		ctx: ctx, w: w, outs: outs, tx: &transaction{}, firstVersions: map[string]string{}, predecessors: map[string]string{},
-		contents: map[string][]libdnf.File{},
+		contents: map[string][]libdnf.File{}, irreversible: map[string][]string{},
 		arrivals: map[string]libdnf.Arrival{}, restores: map[string]*snapshot{}, stays: map[string]string{},
 	}
 	for _, out := range outs {
@@ -224,7 +225,7 @@ func (b *batch) planDownloads(c *change, kept versions) {
 		case isPredicted || slices.Contains(b.obtainable, p.NEVRA()):
 			b.tx.downloads = append(b.tx.downloads, p)
 		default:
-			b.irreversible = append(b.irreversible, "no repository has "+p.Name+" "+p.Version+" now, so golem cannot install it again")
+			b.irreversible[p.Name] = append(b.irreversible[p.Name], "no repository has "+p.Name+" "+p.Version+" now, so golem cannot install it again")
 		}
 	}
 }

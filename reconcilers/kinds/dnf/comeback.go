@@ -53,7 +53,7 @@ func (b *batch) bringBack(ws *wishes, declared map[string]arguments) error {
 	for _, name := range stuck {
 		why := ws.obstacles[name].text + ", which dnf cannot install from the repositories beside the other packages"
 		b.stays[name], b.originals.entries[name] = "stays removed: "+ws.obstacles[name].text, nil
-		b.irreversible = append(b.irreversible, name+" stays removed: "+why)
+		b.irreversible[name] = append(b.irreversible[name], name+" stays removed: "+why)
 		delete(ws.obstacles, name)
 	}
 	return nil

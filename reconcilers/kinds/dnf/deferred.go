@@ -102,8 +102,10 @@ func (b *batch) noteUnplanned() {
 		return
 	}
 	b.tx.unplanned = b.warnings
-	for _, text := range b.irreversible {
-		b.tx.unplanned = append(b.tx.unplanned, "Cannot be undone: "+text+".")
+	for _, name := range slices.Sorted(maps.Keys(b.irreversible)) {
+		for _, text := range b.irreversible[name] {
+			b.tx.unplanned = append(b.tx.unplanned, "Cannot be undone: "+text+".")
+		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(b.stays)) {
 		isDropped := slices.ContainsFunc(b.turns, func(t *turn) bool { return t.isDropped() && t.name == name })

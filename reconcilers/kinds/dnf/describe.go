@@ -2,6 +2,7 @@ package dnf
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -236,7 +237,13 @@ func (b *batch) describeTransaction() {
 	if out.Deferred != nil {
 		entry.AddNote(out.Deferred.Text())
 	}
-	entry.Irreversible = b.irreversible
+	for _, name := range slices.Sorted(maps.Keys(b.irreversible)) {
+		owner := entry
+		if own := b.outs[b.reporterOf(name)].Changes; len(own) > 0 {
+			owner = &own[0]
+		}
+		owner.Irreversible = append(owner.Irreversible, b.irreversible[name]...)
+	}
 	warn(out, b.warnings)
 	if len(b.tx.results()) > 0 {
 		addNote(b.w, scriptletsNote)

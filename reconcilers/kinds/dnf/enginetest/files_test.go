@@ -44,3 +44,10 @@ func TestAnUndoKeepsALaterEditAndSavesTheEarlierOne(t *testing.T) {
 		t.Errorf("the backups are %q, and the host has\n%.500s", saved, h.print())
 	}
 }
+
+func TestAVersionThatCannotComeBackStandsUnderItsOwnGlyph(t *testing.T) {
+	h := hostWith(t)
+	h.MustApply(t, applytest.Once(dnfGlyph("oldtool", ""), dnfGlyph("clash", "")))
+	h.byHand("publish", "unsigned-1.0")
+	applytest.Says(t, h.planText(applytest.Once()), "dnf:oldtool no repository has oldtool", "dnf:clash no repository has clash")
+}
