@@ -27,11 +27,13 @@ type Host struct {
 	published, installed set
 	reasons              map[string]string // by name
 	hasKey               bool
+	// replacedBy has the successor that dnf upgrade has put in each name's place.
+	replacedBy map[string]string
 }
 
 // New makes root a host with dnf 4, no packages, and all toys in its repository.
 func New(root string) (*Host, error) {
-	h := &Host{Requests: map[string]int{}, root: root, published: toys, reasons: map[string]string{}}
+	h := &Host{Requests: map[string]int{}, root: root, published: toys, reasons: map[string]string{}, replacedBy: map[string]string{}}
 	return h, errors.Join(
 		h.write(libdnf.Program, "#!/usr/bin/python3\n"), h.write("/var/lib/rpm/rpmdb.sqlite", "a stand-in"),
 		os.MkdirAll(root+"/usr/share/toys", 0o755), os.MkdirAll(root+"/usr/share/shop", 0o755), os.MkdirAll(root+"/var/lib/dnf", 0o755),
@@ -39,7 +41,7 @@ func New(root string) (*Host, error) {
 	)
 }
 
-// Run answers golem's commands, and these of an administrator: publish NAME-VERSION…, and dnf with install NAME-VERSION,
+// Run answers golem's commands, and these of an administrator: publish NAME-VERSION…, and dnf with install or upgrade NAME-VERSION,
 // remove NAME or mark REASON NAME. It returns false for other programs.
 func (h *Host) Run(c host.Command) (a fake.Answer, found bool, err error) {
 	if request, ok := libdnf.RequestOf(c); ok {
@@ -52,11 +54,16 @@ func (h *Host) Run(c host.Command) (a fake.Answer, found bool, err error) {
 		return fake.Answer{Out: h.query(argv[at+1], argv[at+3:])}, true, nil
 	case "rpm --import", "rpm --erase":
 		h.hasKey = argv[1] == "--import"
-	case "dnf install":
+	case "dnf install", "dnf upgrade":
 		s := &solution{set: h.installed, offered: h.published, weak: true, reasons: map[*RPM]string{}}
 		s.install(toysNamed(argv[2])[0], rpm.User)
 		for p, reason := range s.reasons {
 			h.reasons[p.Name] = cmp.Or(h.reasons[p.Name], reason)
+		}
+		for _, p := range h.installed.without(s.set...) {
+			if successor := toysNamed(argv[2])[0]; argv[1] == "upgrade" && slices.Contains(successor.Obsoletes, p.Name) {
+				h.replacedBy[p.Name] = successor.Name
+			}
 		}
 		h.hasKey = true
 		err = h.transact(s.set, nil)
@@ -170,7 +177,7 @@ func (h *Host) erase(f File) error {
 	return err
 }
 
-// writeHistory writes the columns of dnf's history that hold the reasons.
+// writeHistory writes the columns of dnf's history that hold the reasons and the successors.
 func (h *Host) writeHistory() error {
 	os.Remove(h.root + rpm.HistoryFile)
 	db, err := sql.Open("sqlite", "file:"+h.root+rpm.HistoryFile+"?_pragma=synchronous(0)&_pragma=journal_mode(off)")
@@ -184,6 +191,12 @@ func (h *Host) writeHistory() error {
 	for i, p := range h.installed {
 		script += fmt.Sprintf("INSERT INTO rpm VALUES (%d, '%s', '%s'); INSERT INTO trans_item VALUES (%[1]d, 1, %[1]d, 1, %[4]d);",
 			i, p.Name, p.Arch, slices.Index(rpm.ReasonCodes, h.reasonOf(p)))
+		for name, successor := range h.replacedBy {
+			if successor == p.Name { // the action 5 is "obsoleted"
+				script += fmt.Sprintf(`INSERT INTO rpm VALUES ('%s', '%[1]s', 'noarch'); INSERT INTO trans_item VALUES ('%[1]s', 1, '%[1]s', 5, 0);
+					INSERT INTO item_replaced_by VALUES ('%[1]s', %d);`, name, i)
+			}
+		}
 	}
 	_, err = db.Exec(script + "COMMIT")
 	return err

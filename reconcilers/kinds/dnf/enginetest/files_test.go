@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/kinds/dnf"
 	"golem/reconcilers/testkit/applytest"
 	"golem/scrolls"
 )
@@ -50,4 +51,43 @@ func TestAVersionThatCannotComeBackStandsUnderItsOwnGlyph(t *testing.T) {
 	h.MustApply(t, applytest.Once(dnfGlyph("oldtool", ""), dnfGlyph("clash", "")))
 	h.byHand("publish", "unsigned-1.0")
 	applytest.Says(t, h.planText(applytest.Once()), "dnf:oldtool no repository has oldtool", "dnf:clash no repository has clash")
+}
+
+func TestAnEditOfGolemsOwnPackageIsNoFileOfTheHost(t *testing.T) {
+	h := hostWith(t)
+	found := h.print()
+	h.MustApply(t, applytest.Once(dnfGlyph("shop", "1.0")))
+	h.WriteFile(t, "/usr/share/shop/lib", "patched\n")
+	h.MustApply(t, applytest.Once(dnfGlyph("shop", "2.0")))
+	h.MustApply(t, nil)
+	h.want("after destroy", found)
+	if saved := h.Backups(t); !slices.Contains(saved, "patched\n") {
+		t.Errorf("the backups are %q", saved)
+	}
+}
+
+func TestThePlanWarnsOfAnEditThatComesBackBeforeTheUpgrade(t *testing.T) {
+	h := hostWith(t, "shop-1.0")
+	h.WriteFile(t, defaults, "mine\n")
+	h.MustApply(t, applytest.Once(applytest.FileGlyph(defaults, "golem's\n")))
+	applytest.Says(t, h.planText(applytest.Once(dnfGlyph("shop", "2.0"))), defaults+" is edited")
+}
+
+func TestTheUndoRemovesTheSuccessorOfGolemsPackage(t *testing.T) {
+	h := hostWith(t)
+	found := h.print()
+	h.MustApply(t, applytest.Once(dnfGlyph("oldtool", ""), dnfGlyph("clash", "")))
+	h.byHand("dnf", "upgrade", "newtool-2.0")
+	applytest.Says(t, h.planText(applytest.Once()),
+		"dnf:oldtool remove newtool provides it: it has replaced oldtool, which golem installed", "dnf:clash remove golem installed it")
+	h.MustApply(t, nil)
+	h.want("after destroy", found)
+}
+
+func TestAnOriginalHasNoCopyOfAFileThatItsPackageBringsBack(t *testing.T) {
+	h := hostWith(t, "shop-1.0")
+	h.MustApply(t, applytest.Once(dnfGlyph("shop", "2.0")))
+	if original := string(h.Snapshot(t).Ledger[host.RecordKey(dnf.Sort, "shop-libs")].Body); strings.Contains(original, "/usr/share/shop/lib") {
+		t.Errorf("the original is %s", original)
+	}
 }

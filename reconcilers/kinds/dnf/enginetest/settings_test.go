@@ -1,6 +1,8 @@
 package enginetest
 
 import (
+	"errors"
+	"io/fs"
 	"os"
 	"slices"
 	"strings"
@@ -104,4 +106,85 @@ func TestTheReportTellsWhatADeferredPlanCouldNot(t *testing.T) {
 			t.Errorf("the error is %v, and the report %s", err, h.reportText(report))
 		}
 	})
+}
+
+func TestTheJournalLearnsThatALockHasOutlastedAChangeOfTheSettings(t *testing.T) {
+	h := hostWith(t, "shop-1.0").withLock()
+	found := h.print()
+	h.MustApply(t, applytest.Once(dnfGlyph("shop", "2.0")))
+	h.WriteFile(t, lockFile, lockOnSecond+"\n")
+	h.MustApply(t, applytest.Once())
+	h.WriteFile(t, lockFile, lockOnSecond+"\n# still needed\n")
+	work := applytest.Once(applytest.FileGlyph("/etc/motd", "hello\n")) // a run without work writes no journal
+	h.MustApply(t, work)
+	clear(h.dnf.Requests)
+	if h.MustApply(t, work); len(h.dnf.Requests) > 0 || !strings.Contains(h.print(), "shop-2.0") {
+		t.Fatalf("golem has asked dnf for %v, and the host has\n%s", h.dnf.Requests, h.print())
+	}
+	h.WriteFile(t, lockFile, "")
+	h.MustApply(t, applytest.Once())
+	h.want("without the lock", found)
+}
+
+func TestDnfChoosesDuringTheRunOnlyAfterAChangeThatMayMatter(t *testing.T) {
+	for _, c := range []struct {
+		above   *scrolls.Glyph
+		defers  bool
+		because string
+	}{
+		{applytest.Command("setup", "run", "true"), true, "a command may do anything"},
+		{applytest.LineGlyph(lockFile, lockOnSecond), true, "it is a lock"},
+		{dnfGlyph("oldtool", ""), true, "the package brings a repository"},
+		{dnfGlyph("toy-kernel", ""), false, "the package brings no settings"},
+		{applytest.FileGlyph("/etc/motd", "hello\n"), false, "dnf does not read it"},
+	} {
+		h := hostWith(t)
+		h.WriteFile(t, lockFile, "")
+		h.editReplies(func(_ libdnf.Request, reply *libdnf.Reply) {
+			if nevra := "oldtool-1.0-1.el9.noarch"; reply.Contents[nevra] != nil {
+				reply.Contents[nevra] = append(reply.Contents[nevra], libdnf.File{Path: libdnf.RepositoryDir + "/old.repo"})
+			}
+		})
+		want := "dnf:shop install version 2.0"
+		if c.defers {
+			want = "dnf:shop install version known during the run, after " + c.above.Kind
+		}
+		if text := h.planText(applytest.Leaves([]*scrolls.Glyph{c.above}, []*scrolls.Glyph{dnfGlyph("shop", "")})); !strings.Contains(text, want) {
+			t.Errorf("below %s, the plan must say %q, because %s:\n%s", c.above.Key, want, c.because, text)
+		}
+	}
+}
+
+func TestAPlanReadsItsOwnRepositoryAndRefreshesOnce(t *testing.T) {
+	const file, text = libdnf.RepositoryDir + "/vendor.repo", "[vendor]\n"
+	h := hostWith(t)
+	var refreshes []bool
+	h.editReplies(func(r libdnf.Request, _ *libdnf.Reply) {
+		if refreshes = append(refreshes, r.Repositories.Refresh); r.Repositories.Planned[file] != text {
+			t.Errorf("dnf gets the repositories %q", r.Repositories.Planned)
+		}
+	})
+	h.planText(applytest.Leaves([]*scrolls.Glyph{applytest.FileGlyph(file, text), dnfGlyph("oldtool", "")}, []*scrolls.Glyph{dnfGlyph("shop", "")}))
+	if !slices.Equal(refreshes, []bool{true, false}) {
+		t.Errorf("the questions refresh the metadata: %v", refreshes)
+	}
+}
+
+func TestDefaultStreamsStayUntilTheirLastPackageGoes(t *testing.T) {
+	h := hostWith(t)
+	h.WriteFile(t, "/etc/dnf/modules.d/runtime.module", "[runtime]\nstate=\n")
+	h.editReplies(func(r libdnf.Request, reply *libdnf.Reply) {
+		if r.Verb == libdnf.Resolve { // the stream of shop needs one of which no package is installed
+			reply.Streams = []libdnf.Stream{{Name: "runtime", Stream: "1", Packages: []string{"runtime"}}, {Name: "shop", Stream: "2", Packages: []string{"shop"}}}
+		}
+	})
+	h.MustApply(t, applytest.Once(dnfGlyph("shop", ""), dnfGlyph("oldtool", "")))
+	h.MustApply(t, applytest.Once(dnfGlyph("shop", "")))
+	h.Content(t, "/etc/dnf/modules.d/shop.module", "[shop]\nname=shop\nstream=2\nprofiles=\nstate=enabled\n")
+	h.Content(t, "/etc/dnf/modules.d/runtime.module", "[runtime]\nname=runtime\nstream=1\nprofiles=\nstate=enabled\n")
+	h.MustApply(t, nil)
+	h.Content(t, "/etc/dnf/modules.d/runtime.module", "[runtime]\nstate=\n")
+	if _, err := os.Stat(h.RootDir + "/etc/dnf/modules.d/shop.module"); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("the file of the stream stays: %v", err)
+	}
 }
