@@ -85,6 +85,13 @@ systemctl daemon-reload`)
 	t.Log(m.Golem(0, "apply", "--auto-approve", mirror, dir).Stdout)
 	wantText(m, m.Page(8080), "agent 2.0 on nodejs "+nodejs)
 
+	if nodejs == "20" {
+		t.Log("Node.js follows a new stream.")
+		m.Write(dir+"/scroll.hcl", strings.Replace(m.Read(dir+"/scroll.hcl"), "? 20 :", "? 22 :", 1))
+		t.Log(m.Golem(0, "apply", "--auto-approve", mirror, dir).Stdout)
+		wantText(m, m.Page(8080), "agent 2.0 on nodejs 22")
+	}
+
 	t.Log(m.Golem(0, "destroy", "--auto-approve", dir).Stdout)
 	if now := state(); now != found {
 		t.Errorf("after destroy, the host has\n%s\nand not\n%s", now, found)

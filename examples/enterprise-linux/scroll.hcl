@@ -14,6 +14,9 @@ variable "port" {
 
 locals {
   major = tonumber(split(".", host.os.version_id)[0])
+
+  # Version 10 has Node.js 22, and no module streams.
+  nodejs = local.major < 10 ? 20 : 22
 }
 
 scroll "repository" {
@@ -36,15 +39,15 @@ scroll "repository" {
   }
 }
 
-# The agent needs Node.js 20 or later. Version 10 has that by default, and no module streams.
+# The agent needs Node.js 20 or later.
 scroll "stream" {
   when = local.major < 10
 
   # The undo enables the earlier stream again, if there was one.
-  command "nodejs-20" {
+  command "nodejs" {
     found  = "grep -s ^stream= /etc/dnf/modules.d/nodejs.module | cut -d= -f2"
-    run    = "dnf -y module enable nodejs:20"
-    unless = "grep -qsx stream=20 /etc/dnf/modules.d/nodejs.module"
+    run    = "dnf -y module enable nodejs:${local.nodejs}"
+    unless = "grep -qsx stream=${local.nodejs} /etc/dnf/modules.d/nodejs.module"
     undo   = "dnf -y module reset nodejs && { test -z %s || dnf -y module enable nodejs:%s; }"
   }
 }
@@ -62,6 +65,9 @@ scroll "lock" {
 scroll "agent" {
   needs = ["repository", "stream", "lock"]
 
+  # A stream changes no installed package, so this version makes Node.js follow it.
+  dnf "nodejs" { version = "${local.nodejs}*" }
+
   dnf "vendor-agent" {}
 
   file "/etc/vendor-agent/agent.conf" {
@@ -72,7 +78,7 @@ scroll "agent" {
   service "vendor-agent.service" {
     state      = "running"
     enabled    = true
-    restart_on = ["/etc/vendor-agent", "dnf:vendor-agent"]
+    restart_on = ["/etc/vendor-agent", "dnf:vendor-agent", "dnf:nodejs"]
   }
 
   check "http" { url = "http://127.0.0.1:${var.port}/" }
