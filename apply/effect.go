@@ -30,6 +30,7 @@ func (e *engine) startMonitor(ctx context.Context) error {
 	failsLeaves := policy.OnWorse != ignoreWorse && e.Back == nil && !e.Destroy
 	e.monitor = e.plan.Forecast().Monitor(ctx, e.world, policy.IgnoredChecks(), failsLeaves)
 	e.monitor.UndoneErrors = undoneErrors
+	e.monitor.HasChecks = len(e.plan.AllChecks) > 0 || (e.guard.baseline != nil && len(e.guard.baseline.Before.Checks) > 0)
 	return nil
 }
 

@@ -79,6 +79,32 @@ func TestTheWatchOfAKnownServerEndsOnceItHasSettled(t *testing.T) {
 	h.declare("retry { max_attempts = 1 }", site(8002, "wrong"), check(8002, "two"))
 	endsEarly(3, "apply", "rolled back")
 
+	t.Log("a cache must not answer a check, of the same scroll or of another")
+	cached := func(upstream int) string {
+		return site(8004, "two") + fmt.Sprintf(`upstream app { server 127.0.0.1:%d; }
+proxy_cache_path /var/cache/app keys_zone=app:1m;
+server { listen 8002; location / { proxy_pass http://app; proxy_cache app; proxy_cache_valid 2s; } }`, upstream)
+	}
+	watchesInFull := func(code int) {
+		t.Helper()
+		if said, _ := h.run(code, "apply"); strings.Contains(h.Read("/root/calls"), "--sync") {
+			t.Errorf("the watch ends early:\n%s", said)
+		}
+	}
+	h.declare("", cached(8004), check(8002, "two"))
+	watchesInFull(0)
+	h.declare("retry { max_attempts = 1 }", cached(8005), check(8002, "two"))
+	watchesInFull(3)
+	h.declare("", cached(8004)+"# without a check", "")
+	h.run(0, "apply")
+	h.declare("", cached(8004), "")
+	endsEarly(0, "apply")
+	h.Write("/root/other.hcl", "name = \"other\"\nfile \"/srv/other\" { content = \"x\" }\n"+check(8002, "two"))
+	h.Golem(0, "apply", "--auto-approve", "/root/other.hcl")
+	h.declare("", cached(8004)+"# with another scroll's check", "")
+	watchesInFull(0)
+	h.Golem(0, "destroy", "--auto-approve", "/root/other.hcl")
+
 	t.Log("a reload that opens no file keeps its warning")
 	h.Sh(`mkdir /run/systemd/system/nginx.service.d; cd /run/systemd/system/nginx.service.d
 printf '[Service]\nExecReload=\nExecReload=/bin/true\n' >idle.conf; systemctl daemon-reload`)

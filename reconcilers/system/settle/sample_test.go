@@ -17,8 +17,7 @@ import (
 	"golem/reconcilers/host/proc"
 )
 
-// sampleTree writes the files of one process, 7, in a child of its unit's control group, and samples it. A text that
-// begins with "-> " is a link, and "" leaves the file out.
+// sampleTree writes the files of one process, 7, in a child of its unit's control group, and samples it.
 func sampleTree(t *testing.T, changes map[string]string) Sample {
 	const timeAt = 16
 	files := map[string]string{
@@ -30,7 +29,13 @@ func sampleTree(t *testing.T, changes map[string]string) Sample {
 		"proc/7/timers":         "-> /dev/null",
 	}
 	maps.Copy(files, changes)
-	root := t.TempDir()
+	root := writeTree(t, files)
+	return Sampler{Root: root, Cgroup: root + "/unit"}.Sample(&Watch{})
+}
+
+// writeTree writes files into a new directory. A text that begins with "-> " is a link, and "" leaves the file out.
+func writeTree(t *testing.T, files map[string]string) (root string) {
+	root = t.TempDir()
 	for name, text := range files {
 		file := filepath.Join(root, name)
 		err := os.MkdirAll(filepath.Dir(file), 0o755)
@@ -43,7 +48,7 @@ func sampleTree(t *testing.T, changes map[string]string) Sample {
 			t.Fatal(err)
 		}
 	}
-	return Sampler{Root: root, Cgroup: root + "/unit"}.Sample(&Watch{})
+	return root
 }
 
 func TestASampleHasEachThreadsCallAndTimeout(t *testing.T) {

@@ -30,6 +30,8 @@ type Monitor struct {
 	// UndoneErrors has hashes of the errors that services logged about changes which golem then rolled back. The journal
 	// stores them, so that a retry does not dismiss the same error as old.
 	UndoneErrors []string
+	// HasChecks is true if a check of any scroll judges the run.
+	HasChecks bool
 
 	forecast       *Forecast
 	world          *port.World
