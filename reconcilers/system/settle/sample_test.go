@@ -93,6 +93,18 @@ func TestASampleHasTimersAndZombies(t *testing.T) {
 	}
 }
 
+func TestOnlyALivingLoginMayBeAChildOutsideTheUnit(t *testing.T) {
+	const session = "0::/user.slice/user-0.slice/session-7.scope\n"
+	for child, isDoubt := range map[[2]string]bool{{"S", session}: false, {"Z", session}: true, {"S", "0::/system.slice/job.scope\n"}: true} {
+		s := sampleTree(t, map[string]string{
+			"proc/7/task/7/children": "8 ", "proc/8/stat": "8 (sshd) " + child[0] + strings.Repeat(" 1", 30), "proc/8/cgroup": child[1],
+		})
+		if s.Wakers == nil || s.Wakers.HasZombie != isDoubt {
+			t.Errorf("%q gives %+v", child, s.Wakers)
+		}
+	}
+}
+
 func TestAnUnreadableOrStoppedProcessIsNoEvidence(t *testing.T) {
 	for _, change := range []map[string]string{
 		{"unit/cgroup.procs": ""},

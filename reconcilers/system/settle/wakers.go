@@ -44,16 +44,23 @@ func (r Sampler) wakersOf(s Sample) *Wakers {
 		}
 		for _, child := range numbersIn(string(children)) {
 			_, isInUnit := s.Processes[child] // a control group lists no zombie
-			w.HasZombie = w.HasZombie || !isInUnit
+			w.HasZombie = w.HasZombie || (!isInUnit && !isLogin(proc.Under(r.Root, child)))
 		}
 	}
 	w.Sockets = socketsAmong(open)
 	return w
 }
 
+// isLogin reports whether a process lives in a login's session. sshd keeps such a child for each client.
+func isLogin(p proc.Process) bool {
+	stat, exists := p.Stat()
+	return exists && !stat.IsZombie && sessionScope().MatchString(p.Read("cgroup"))
+}
+
 var (
-	alarm       = pattern.Of(`it_real_fn.*\n(?:.*\[in (-?\d+))?`)
-	timerfdTime = pattern.Of(`it_value: \((\d+), (\d+)\)`)
+	sessionScope = pattern.Of(`(?m)/session-\w+\.scope$`)
+	alarm        = pattern.Of(`it_real_fn.*\n(?:.*\[in (-?\d+))?`)
+	timerfdTime  = pattern.Of(`it_value: \((\d+), (\d+)\)`)
 )
 
 // nextAlarm returns the time until the first alarm in /proc/timer_list. The kernel does not say whose alarm that is.
