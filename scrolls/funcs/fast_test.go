@@ -126,3 +126,14 @@ func TestTheIndexFindsWhatEqualsFinds(t *testing.T) {
 		}
 	}
 }
+
+func TestTheIndexTellsCollectionsApart(t *testing.T) {
+	var elements []cty.Value
+	for i := range 50 {
+		n := cty.NumberIntVal(int64(i))
+		elements = append(elements, cty.ObjectVal(map[string]cty.Value{"port": n}), cty.TupleVal([]cty.Value{cty.StringVal("a"), n}))
+	}
+	if got := len(newElementIndex(elements).positions); got != len(elements) {
+		t.Errorf("%d keys for %d elements, so a search compares with many", got, len(elements))
+	}
+}

@@ -46,6 +46,13 @@ func TestAServerSettlesInTwoEqualSamples(t *testing.T) {
 	}
 }
 
+func TestADoubtInEitherSampleKeepsTheWatch(t *testing.T) {
+	doubtful := atRest(func(s *Sample) { s.Wakers.HasOutgoing = true }) // no thread has run
+	if settles(Server{}, doubtful, atRest()) || settles(Server{}, atRest(), doubtful) {
+		t.Error("one good sample settles a server")
+	}
+}
+
 func TestAnyDoubtKeepsTheWatch(t *testing.T) {
 	for name, doubt := range map[string]func(*Sample){
 		"nothing is readable":                 func(s *Sample) { *s = Sample{} },

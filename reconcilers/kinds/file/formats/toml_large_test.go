@@ -58,6 +58,16 @@ func TestALargeTOMLTextNamesThePlaceOfItsError(t *testing.T) {
 	}
 }
 
+func TestAKeyOfALargeTOMLTextHasALimitedDepth(t *testing.T) {
+	decode := func(dots int) error {
+		_, err := decodeLargeTOML([]byte(strings.Repeat("a.", dots) + "b = 1\n"))
+		return err
+	}
+	if at, past := decode(maxDepth+1), decode(maxDepth+2); at != nil || past == nil || !strings.Contains(past.Error(), "too many parts") {
+		t.Errorf("%.100v at the limit, and %.100v past it", at, past)
+	}
+}
+
 func TestTheTwoTextsOfAnEditAreParsedOnceWhateverTheirSize(t *testing.T) {
 	var texts memo[byte]
 	parsed := ""
