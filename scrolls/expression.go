@@ -87,7 +87,7 @@ func (e *evaluator) evalPartial(expr hcl.Expression, ctx *hcl.EvalContext) (cty.
 	switch {
 	case diags.HasErrors() && (e.neededHostFile || e.unknown.usesUnknown(expr, ctx)):
 		return cty.DynamicVal, e.definiteErrors(expr, ctx, diags)
-	case e.opts.Validating && !diags.HasErrors() && !value.IsWhollyKnown():
+	case e.opts.Validating && !diags.HasErrors() && !e.unknown.isWhollyKnown(value):
 		return value, e.definiteErrors(expr, ctx, nil)
 	}
 	return value, diags

@@ -23,6 +23,7 @@ func sitesScroll(n int, expression string) string {
   map   = tomap(local.sites)
   names = keys(local.sites)
   set   = toset(local.names)
+  nine  = [for i in range(9) : { for name in local.names : name => i }]
 }
 file "site" {
   for_each = local.sites
@@ -38,6 +39,7 @@ func TestAnInstanceDoesNotPayForAWholeCollection(t *testing.T) {
 		`lookup(local.map, "no-${each.key}", null)`,
 		`try(lookup(local.sites, "no-${each.key}"), 0)`,
 		`[length(local.sites), length(local.set)]`,
+		`[for sites in local.nine : length(sites)]`,
 		`[contains(keys(local.sites), each.key), contains(local.set, each.key), index(local.names, each.key)]`,
 		`[element(local.names, each.value.port), slice(local.names, each.value.port, each.value.port + 1)]`,
 		`[merge(local.sites, { a = 1 })[each.key], sort(local.names)[0], coalesce(local.sites, {})[each.key]]`,
@@ -65,6 +67,42 @@ func TestAnInstanceDoesNotPayForAWholeCollection(t *testing.T) {
 		if few, many := allocations(100), allocations(500); many > 6*few {
 			t.Errorf("%s: %.0f allocations for 100 sites, and %.0f for 500", expression, few, many)
 		}
+	}
+}
+
+func TestTheInstancesOfAModuleShareALargeInput(t *testing.T) {
+	const module = `variable "name" {}
+variable "all" { type = map(object({ port = number, tls = optional(bool, true) })) }
+variable "untyped" {}
+variable "texts" { type = map(object({ port = string })) }
+file "site" {
+  path    = "/${var.name}"
+  content = jsonencode([var.all[var.name], var.texts[var.name], length(var.untyped)])
+}
+`
+	allocations := func(n int) float64 {
+		locals, _, _ := strings.Cut(sitesScroll(n, ""), `file "site"`)
+		dir := write(t, map[string]string{"site/main.hcl": module, "scroll.hcl": locals + `scroll "site" {
+  for_each = local.sites
+  source   = "./site"
+  name     = each.key
+  all      = local.sites
+  untyped  = local.sites
+  texts    = local.sites
+}
+`})
+		return testing.AllocsPerRun(1, func() {
+			s, err := loadDir(dir, func(o *Options) { o.Offline, o.Validating = true, true })
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got, want := s.Leaves[1].Glyphs[0].Attrs["content"], fmt.Sprintf(`[{"port":1,"tls":true},{"port":"1"},%d]`, n); got != want {
+				t.Fatalf("the second site has %s, want %s", got, want)
+			}
+		})
+	}
+	if few, many := allocations(100), allocations(500); many > 6*few {
+		t.Errorf("%.0f allocations for 100 sites, and %.0f for 500", few, many)
 	}
 }
 

@@ -48,7 +48,7 @@ const offlineReason = "there is no connection to it"
 // excuseIfUnknown records that an expression is unknown under Options.Offline or after an error, so that errors about its
 // value are suppressed.
 func (e *evaluator) excuseIfUnknown(expr hcl.Expression, value cty.Value) {
-	if (e.opts.Offline || e.unknown.followsError) && !value.IsWhollyKnown() {
+	if (e.opts.Offline || e.unknown.followsError) && !e.unknown.isWhollyKnown(value) {
 		e.unknown.excusedExprs[expr.Range()] = true
 	}
 }

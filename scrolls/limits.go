@@ -51,6 +51,7 @@ type budget struct {
 	isHashing        atomic.Bool                  // set while hashing a file, which may have any size; maxCPUTime does not apply
 	declarationCount int                          // number of glyphs, instances and modules
 	isOverLimit      bool                         // declarationCount is over its limit, and the error is recorded
+	fits             funcs.RecentCalls[bool]      // whether the last large values are within the limit
 }
 
 func newBudget(o *Options, log *problemLog) *budget {
@@ -141,7 +142,7 @@ func (m *loadPosition) limitError(amount string) error {
 
 // checkValueSize reports whether value is within the size limit, and records an error if not.
 func (b *budget) checkValueSize(value cty.Value, at hcl.Range) bool {
-	if subtractSize(value, b.limits.valueSize) >= 0 {
+	if b.fits.About(value, func() bool { return subtractSize(value, b.limits.valueSize) >= 0 }) {
 		return true
 	}
 	b.log.fail("Value is too large", fmt.Sprintf("With all that is in it, it takes more than %d MiB. A large file is better named by a file's source.", b.limits.valueSize>>20), at)

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
+	"golem/scrolls/funcs"
 	"golem/scrolls/mask"
 )
 
@@ -24,6 +25,8 @@ type secretTracker struct {
 	isPublic map[string]bool
 	// isScanned has the references that were already searched for secrets.
 	isScanned map[scopedReference]bool
+	// isMarked tells whether the last large results contain a mark.
+	isMarked funcs.RecentCalls[bool]
 }
 
 // A scopedReference is one reference in one instance of a module.
@@ -68,7 +71,7 @@ func (t *secretTracker) addSecret(text string) {
 // result. So a value that entered the expression unmarked is not a secret, unless the scroll declares it as one.
 func (t *secretTracker) collect(module *scope, expr hcl.Expression, ctx *hcl.EvalContext, result cty.Value) {
 	node, ok := expr.(hclsyntax.Node)
-	if !ok || !result.ContainsMarked() {
+	if !ok || !t.isMarked.About(result, result.ContainsMarked) {
 		return
 	}
 	values := []cty.Value{result}

@@ -7,6 +7,8 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/zclconf/go-cty/cty"
+
+	"golem/scrolls/funcs"
 )
 
 // unknownValues records which values a load cannot know, and why: data could not be read, there is no connection, or
@@ -24,6 +26,12 @@ type unknownValues struct {
 	followsError bool
 	// excusedExprs has the expressions that are unknown under Options.Offline, or after an error.
 	excusedExprs map[hcl.Range]bool
+	// wasKnown tells whether the last large results were wholly known.
+	wasKnown funcs.RecentCalls[bool]
+}
+
+func (u *unknownValues) isWhollyKnown(value cty.Value) bool {
+	return u.wasKnown.About(value, value.IsWhollyKnown)
 }
 
 func newUnknownValues(isOffline bool) *unknownValues {

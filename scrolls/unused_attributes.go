@@ -30,9 +30,7 @@ func (d droppedAttribute) name() string { return d.path[len(d.path)-1] }
 // checkAttributes reports the attributes of value that v's type lacks. For a strict variable, any such attribute is an
 // error at place. Otherwise such an attribute is a mistake if the value is a literal. A computed object may have other readers,
 // so in such an object only a misspelt name is a mistake.
-func (r *variableReader) checkAttributes(v *variable, g *variableInput, value cty.Value, place hcl.Range) (ok bool) {
-	dropped := map[string]droppedAttribute{}
-	collectDropped(value, v.typ, nil, dropped)
+func (r *variableReader) checkAttributes(v *variable, g *variableInput, dropped map[string]droppedAttribute, place hcl.Range) (ok bool) {
 	for _, key := range slices.Sorted(maps.Keys(dropped)) {
 		d := dropped[key]
 		places := v.literalPlaces(g, d.path)

@@ -43,10 +43,14 @@ type variableReader struct {
 	blankFiles       []string // Scroll.BlankFiles
 	placeholders     []string // Scroll.Placeholders
 	skippedEncrypted bool     // a variable file was not decrypted
+
+	conversions map[*hclsyntax.Block]*funcs.RecentCalls[conversion] // by the variable's block
 }
 
 func newVariableReader(e *evaluator) *variableReader {
-	return &variableReader{opts: e.opts, log: e.log, unknown: e.unknown, files: e.files, exprs: e}
+	return &variableReader{
+		opts: e.opts, log: e.log, unknown: e.unknown, files: e.files, exprs: e, conversions: map[*hclsyntax.Block]*funcs.RecentCalls[conversion]{},
+	}
 }
 
 // resolveVariables declares the root module's variables, and gives each its value from collectInputs, or its default.
@@ -220,15 +224,13 @@ func (r *variableReader) variableValue(v *variable, g *variableInput) cty.Value 
 	if value.IsNull() && v.nonNull && overridesDefault {
 		return r.variableValue(v, nil) // null selects the default
 	}
-	if !r.checkAttributes(v, g, value, place) {
+	c := r.convert(v, value)
+	if !r.checkAttributes(v, g, c.dropped, place) {
 		return cty.UnknownVal(v.typ)
 	}
-	if v.defaults != nil && !value.IsNull() {
-		value = v.defaults.Apply(value)
-	}
-	typed, err := funcs.Convert(value, v.typ)
-	if err != nil {
-		r.log.fail("Wrong type of value", fmt.Sprintf("The variable %q is %s%s.", v.name, describeType(v.typ), v.describeMismatch(value, g, err)), place)
+	typed := c.typed
+	if c.err != nil {
+		r.log.fail("Wrong type of value", fmt.Sprintf("The variable %q is %s%s.", v.name, describeType(v.typ), v.describeMismatch(c.filled, g, c.err)), place)
 		return cty.UnknownVal(v.typ)
 	}
 	if typed.IsNull() && v.nonNull {
@@ -239,6 +241,29 @@ func (r *variableReader) variableValue(v *variable, g *variableInput) cty.Value 
 		r.files.digest.add("variable", v.name, fmt.Appendf(nil, "%#v", typed))
 	}
 	return typed
+}
+
+// A conversion is the result of giving a value the type of a variable.
+type conversion struct {
+	dropped       map[string]droppedAttribute // the attributes that the type lacks
+	filled, typed cty.Value                   // the value with the type's defaults, before and after the conversion
+	err           error
+}
+
+// convert gives a value the type of a variable. The instances of a module share the conversion of a large input.
+func (r *variableReader) convert(v *variable, value cty.Value) conversion {
+	if r.conversions[v.block] == nil {
+		r.conversions[v.block] = new(funcs.RecentCalls[conversion])
+	}
+	return r.conversions[v.block].About(value, func() conversion {
+		c := conversion{dropped: map[string]droppedAttribute{}, filled: value}
+		collectDropped(value, v.typ, nil, c.dropped)
+		if v.defaults != nil && !value.IsNull() {
+			c.filled = v.defaults.Apply(value)
+		}
+		c.typed, c.err = funcs.Convert(c.filled, v.typ)
+		return c
+	})
 }
 
 func (v *variable) describeMismatch(value cty.Value, g *variableInput, err error) string {

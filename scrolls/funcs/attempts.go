@@ -40,15 +40,8 @@ func (a *attempter) attempt(expression cty.Value) (value cty.Value, ok bool) {
 	if diags.HasErrors() {
 		return cty.NilVal, false
 	}
-	if !a.isWhollyKnown(value) {
+	if !a.recent.About(value, value.IsWhollyKnown) {
 		return cty.DynamicVal, true
 	}
 	return value, true
-}
-
-func (a *attempter) isWhollyKnown(value cty.Value) bool {
-	if !isLarge(value) {
-		return value.IsWhollyKnown()
-	}
-	return a.recent.result([]cty.Value{value}, value.IsWhollyKnown)
 }

@@ -64,6 +64,14 @@ func (r *RecentCalls[T]) Result(args []cty.Value, compute func() (T, error)) (T,
 	return found.result, nil
 }
 
+// About returns the result of compute, which depends only on value. It remembers that result if value is a large collection.
+func (r *RecentCalls[T]) About(value cty.Value, compute func() T) T {
+	if value.Type() == cty.String || !isLarge(value) {
+		return compute()
+	}
+	return r.result([]cty.Value{value}, compute)
+}
+
 // result is Result for a computation that cannot fail.
 func (r *RecentCalls[T]) result(args []cty.Value, compute func() T) T {
 	found, _ := r.Result(args, func() (T, error) { return compute(), nil })

@@ -14,7 +14,8 @@ type shortcut func(args []cty.Value) (result cty.Value, ok bool, err error)
 func newShortcuts() map[string]shortcut {
 	s := &searcher{}
 	return map[string]shortcut{
-		"lookup": always(lookup), "element": elementShortcut, "slice": sliceShortcut, "contains": s.contains, "index": s.index,
+		"lookup": always(lookup), "length": lengthShortcut, "element": elementShortcut, "slice": sliceShortcut,
+		"contains": s.contains, "index": s.index,
 	}
 }
 
@@ -26,6 +27,15 @@ func always(body Body) shortcut {
 }
 
 func isSequence(t cty.Type) bool { return t.IsListType() || t.IsTupleType() }
+
+// lengthShortcut leaves sets to the function: their length depends on whether all elements are known.
+func lengthShortcut(args []cty.Value) (cty.Value, bool, error) {
+	collection, marks := args[0].Unmark()
+	if !collection.CanIterateElements() || collection.Type().IsSetType() {
+		return cty.NilVal, false, nil
+	}
+	return cty.NumberIntVal(int64(collection.LengthInt())).WithMarks(marks), true, nil
+}
 
 func elementShortcut(args []cty.Value) (cty.Value, bool, error) {
 	list, marks := args[0].Unmark()
