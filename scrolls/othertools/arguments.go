@@ -46,7 +46,7 @@ var arguments = [...]struct{ others, own string }{
 	{"state ensure", "absent"},
 	{"ensure", "state"},
 	{"dest destination", "path"},
-	{"src url repo", "source"},
+	{"src url repo device", "source"},
 	{"src to", "target"},
 	{"insertafter", "after"},
 	{"insertbefore", "before"},
