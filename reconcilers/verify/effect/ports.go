@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -40,7 +41,7 @@ func (t *portTracker) start() {
 func (t *portTracker) track(unit string, open map[string]string) {
 	t.start()
 	if _, isTracked := t.ofUnit[unit]; !isTracked {
-		t.ofUnit[unit] = portsAmong(open, t.before)
+		t.ofUnit[unit] = withoutQueryPorts(portsAmong(open, t.before))
 	}
 }
 
@@ -69,6 +70,27 @@ func portsAmong(open, listening map[string]string) (ports []string) {
 	return ports
 }
 
+// withoutQueryPorts drops the ports on which a DNS server waits for the answers to its own queries. Unbound and dnsmasq draw such
+// a port from 1024 up, so it need not be ephemeral. A DNS server is known by a port that it serves over both TCP and UDP.
+func withoutQueryPorts(ports []string) []string {
+	const firstUnprivileged = 1024
+	hasTCP := func(address string) bool { return slices.Contains(ports, address+"/tcp") }
+	var isDNSServer bool
+	var kept []string
+	for _, port := range ports {
+		address, isUDP := strings.CutSuffix(port, "/udp")
+		isDNSServer = isDNSServer || (isUDP && hasTCP(address))
+		number, _ := strconv.Atoi(address[strings.LastIndex(address, ":")+1:]) // listeningSockets wrote a number there
+		if !isUDP || hasTCP(address) || number < firstUnprivileged {
+			kept = append(kept, port)
+		}
+	}
+	if !isDNSServer {
+		return ports
+	}
+	return kept
+}
+
 // changes returns the differences for the tracked units, and for the services that started during the run.
 func (t *portTracker) changes(root rootfs.Root, began time.Time) (all []PortChange) {
 	if t.before == nil {
@@ -89,8 +111,9 @@ func (t *portTracker) changes(root rootfs.Root, began time.Time) (all []PortChan
 	}
 	for _, unit := range slices.Sorted(maps.Keys(t.ofUnit)) {
 		open := openFiles(root, unit)
-		c := PortChange{unit, missingFrom(t.before, portsAmong(open, now)), missingFrom(now, t.ofUnit[unit])}
-		mayBeStarting := len(open) > 0 && len(portsAmong(open, now)) == 0 && monotonicNow()-t.actedAt[unit] < settleTime
+		ports := withoutQueryPorts(portsAmong(open, now))
+		c := PortChange{unit, missingFrom(t.before, ports), missingFrom(now, t.ofUnit[unit])}
+		mayBeStarting := len(open) > 0 && len(ports) == 0 && monotonicNow()-t.actedAt[unit] < settleTime
 		if len(c.Opened)+len(c.Closed) > 0 && !mayBeStarting {
 			all = append(all, c)
 		}
