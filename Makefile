@@ -6,11 +6,11 @@ STRIP   := $(if $(DEBUG),,-s -w)
 LDFLAGS := $(STRIP) -X main.version=$(VERSION)
 HOSTS   ?= linux/amd64 linux/arm64
 
-GOLANGCI := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
+GOLANGCI := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.16.0
 GOFUMPT  := mvdan.cc/gofumpt@v0.12.0
 ACTIONS  := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 DEADCODE := golang.org/x/tools/cmd/deadcode@v0.54.0
-VULN     := golang.org/x/vuln/cmd/govulncheck@v1.9.0
+VULN     := golang.org/x/vuln/cmd/govulncheck@v1.11.0
 
 # No C compiler is needed, and a checkout that belongs to somebody else still builds. All targets, and the tests that call go,
 # have the same flags, so they share their compiled packages.

@@ -40,7 +40,6 @@
 package commands
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -109,10 +108,9 @@ func withSystemDirs(path string) string {
 
 // An app is one invocation of golem.
 type app struct {
-	ui      *ui.UI
-	root    *cli.Command // set just before the command runs
-	args    []string     // without the program's name
-	helpErr error        // set if --help was asked for an unknown command
+	ui   *ui.UI
+	root *cli.Command // set just before the command runs
+	args []string     // without the program's name
 
 	showsFullHelp bool // golem help --all
 
@@ -125,8 +123,10 @@ func (a *app) run(ctx context.Context, args []string) error {
 	a.args, a.showsFullHelp = cutHelpsAllFlag(args[first:])
 	root := a.newRoot(peekCommandName(a.args))
 	a.args = moveFlagsAfterCommand(root, a.args)
-	err := root.Run(ctx, slices.Concat(args[:first], a.args))
-	return cmp.Or(err, a.helpErr)
+	if err := checkHelpsCommandExists(root, a.args); err != nil {
+		return err
+	}
+	return root.Run(ctx, slices.Concat(args[:first], a.args))
 }
 
 // reportError prints err, unless it is an ExitCode or a broken pipe, and returns its exit code.

@@ -20,12 +20,6 @@ func (a *app) handleUsageErrors(c *cli.Command) {
 	c.OnUsageError = func(_ context.Context, c *cli.Command, err error, _ bool) error {
 		return cmp.Or(checkCommandExists(c.Root(), a.args), rewordFlagError(c, err))
 	}
-	c.CommandNotFound = func(_ context.Context, c *cli.Command, name string) { // called for golem UNKNOWN --help
-		a.helpErr = unknownCommandError(c, name)
-		if name == "help" {
-			a.helpErr = a.showHelp(nil)
-		}
-	}
 	c.DisableSliceFlagSeparator = true // a key, and a variable's value, may hold commas
 	for _, sub := range c.Commands {
 		sub.HideHelpCommand = true
@@ -128,6 +122,15 @@ func unknownCommandError(c *cli.Command, name string) error {
 // report the flag, because it parses flags first.
 func checkCommandExists(root *cli.Command, args []string) error {
 	if at, word := help.FindUnknownCommand(root, args); at != nil {
+		return unknownCommandError(at, word)
+	}
+	return nil
+}
+
+// checkHelpsCommandExists refuses golem UNKNOWN --help, for which the cli library prints the parent's help.
+func checkHelpsCommandExists(root *cli.Command, args []string) error {
+	rest := slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return arg == "--help" || arg == "-h" })
+	if at, word := help.FindUnknownCommand(root, rest); len(rest) < len(args) && at != nil && word != "help" {
 		return unknownCommandError(at, word)
 	}
 	return nil

@@ -15,6 +15,7 @@ var mistakes = []struct{ line, says string }{
 	{`kept lsit`, `did you mean "list"\?`},
 	{`PLAN`, `did you mean "plan"\?`},
 	{`nosuch --help`, `^golem: there is no command "nosuch"$`},
+	{`-h nosuch`, `^golem: there is no command "nosuch"$`},
 	{`state lsit --help`, `^golem: state: there is no command "lsit"; did you mean "list"\?$`},
 	{`help state lst`, `did you mean "list"\?`},
 

@@ -8,9 +8,8 @@ import (
 	"io"
 	"sync"
 
-	jsonv2 "github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
-	jsonv1 "github.com/go-json-experiment/json/v1"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 )
 
 // writeBufferSize is the buffer size for streaming JSON. Streaming avoids encoding/json's copies of the whole text.
@@ -20,8 +19,8 @@ const writeBufferSize = 64 << 10
 // streamOptions match encoding/json, except that < and > are not escaped and numbers keep their full precision.
 var streamOptions = sync.OnceValue(func() jsonv2.Options {
 	return jsonv2.JoinOptions(
-		jsonv1.DefaultOptionsV1(), jsontext.EscapeForHTML(false),
-		jsonv1.ReportErrorsWithLegacySemantics(false), // the legacy mode would buffer the whole input
+		json.DefaultOptionsV1(), jsontext.EscapeForHTML(false),
+		json.ReportErrorsWithLegacySemantics(false), // the legacy mode would buffer the whole input
 		jsonv2.WithMarshalers(jsonv2.MarshalToFunc(writeNumber)), jsonv2.WithUnmarshalers(jsonv2.UnmarshalFromFunc(readNumber)),
 	)
 })

@@ -22,7 +22,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v5
         with:
-          go-version: "1.26"
+          go-version: "1.27"
       - run: make test
       - run: make race
   root:
@@ -36,6 +36,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v5
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           cache: false # root has caches of its own
       - run: sudo env "PATH=$PATH" CI=true .ci/run ${{ inputs.all-stories && '--all-stories' || '' }}

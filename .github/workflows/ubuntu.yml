@@ -19,7 +19,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v5
         with:
-          go-version: "1.26"
+          go-version: "1.27"
       - name: Boot hosts with this release, from the runner's own mirror
         env:
           SUITE: ${{ matrix.suite }}

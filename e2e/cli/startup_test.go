@@ -18,8 +18,9 @@ var setUp = map[string]string{
 	"github.com/google/go-cmp/cmp/internal/function": "hclwrite compares with it",
 	"github.com/ulikunitz/xz":                        "archives and packages",
 	"github.com/zclconf/go-cty-yaml":                 "yamlencode and yamldecode",
-	"go.yaml.in/yaml/v3":                             "entries in YAML files",
+	"go.yaml.in/yaml/v4/internal/libyaml":            "entries in YAML files",
 	"golang.org/x/text/encoding/ianaindex":           "textencodebase64 and textdecodebase64",
+	"mvdan.cc/sh/v3/fileutil":                        "the parser of shell words imports it",
 }
 
 const (

@@ -12,7 +12,7 @@ import (
 	"golem/e2e/steady"
 )
 
-const s3Server = "github.com/versity/versitygw/cmd/versitygw@v1.8.0"
+const s3Server = "github.com/versity/versitygw/cmd/versitygw@v1.12.0"
 
 func TestAHostComesBackFromARealS3Server(t *testing.T) {
 	steady.Programs.Only(t, "it builds an S3 server")

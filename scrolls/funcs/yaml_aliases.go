@@ -3,7 +3,7 @@ package funcs
 import (
 	"fmt"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 )
 
 // maxAliased limits the values that the aliases of a YAML document stand for. Ten short lines can stand for billions.
