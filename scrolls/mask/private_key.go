@@ -12,7 +12,7 @@ var (
 	pemKey = pattern.Of(`-----BEGIN [A-Z0-9 ]*PRIVATE KEY[A-Z ]*-----` +
 		`(?:(?:\r?\n|(?:\\+r)?\\+n)\s*((?s:.*?))\s*-----END |\s*((?:(?:\\+[rn]|[\s-])*[A-Za-z0-9+/=]{16,})+))`)
 	// oneLineKey matches a private key of age or WireGuard.
-	oneLineKey = pattern.Of(`(AGE-SECRET-KEY-1[0-9A-Z]{20,})|PrivateKey\s*=\s*([A-Za-z0-9+/]{43}=)`)
+	oneLineKey = pattern.Of(`(AGE-SECRET-KEY-(?:PQ-)?1[0-9A-Z]{20,})|PrivateKey\s*=\s*([A-Za-z0-9+/]{43}=)`)
 )
 
 // PrivateKeys returns the spans of the private keys in a text, without their BEGIN and END lines.

@@ -71,7 +71,7 @@ var (
 	programDir    = pattern.Of(`/(s?bin|pam\.d|cron\.\w+)/`)
 	// form matches the known formats of secrets. Each group captures a secret, and its name becomes Span.Name.
 	form = pattern.Of(`(?P<key>-----BEGIN [A-Z0-9 ]*(?:PRIVATE KEY|Static key)(?s:.*?)(?:-----END [^-\n]*-----|\z))` +
-		`|(?P<key>AGE-SECRET-KEY-1\w+)` +
+		`|(?P<key>AGE-SECRET-KEY-(?:PQ-)?1\w+)` +
 		`|://[^/\s:@]*:(?P<password>[^\s/"']+)@` +
 		`|://[\w.-]*:(?P<password>\d*[A-Za-z+][\w+]*/[\w+/=]*)@` + // a password with a slash; require a non-digit to rule out host:80/path@
 		`|https?://(?P<token>[\w-]{20,})@` +

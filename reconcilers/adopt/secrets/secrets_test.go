@@ -43,6 +43,8 @@ func TestASecretIsFoundByItsNameOrItsForm(t *testing.T) {
 		"a:\n  token: |\n    hunter\n  b: public\n":        "hunter",
 		"\"secrets\": {\n  \"db\": \"hunter\",\n}\n":       "hunter",
 		`{"passwords": ["a", "b"]}`:                        `["a", "b"]`,
+		"AGE-SECRET-KEY-1QPZRY9X8\n":                       "AGE-SECRET-KEY-1QPZRY9X8",
+		"AGE-SECRET-KEY-PQ-1QPZRY9X8\n":                    "AGE-SECRET-KEY-PQ-1QPZRY9X8",
 		"cert\n" + key + "\n":                              key,
 	} {
 		if got := found(text); !slices.Equal(got, []string{want}) {

@@ -18,7 +18,7 @@ import (
 const maxSize = 64 << 10
 
 // keyText matches a key of PEM, OpenSSH, PGP, OpenVPN, DNSSEC, age, PuTTY or WireGuard.
-var keyText = pattern.Of(`(?m)^\s*(?:-----BEGIN [A-Za-z0-9 ]*(?:PRIVATE KEY|Static key)|Private-key-format:|AGE-SECRET-KEY-1|` +
+var keyText = pattern.Of(`(?m)^\s*(?:-----BEGIN [A-Za-z0-9 ]*(?:PRIVATE KEY|Static key)|Private-key-format:|AGE-SECRET-KEY-(?:PQ-)?1|` +
 	`PuTTY-User-Key-File-|PrivateKey\s*=\s*[A-Za-z0-9+/]{43}=)`)
 
 // Is reports whether the file n is a private key. It reads the text through n.Data or n.Src; see OnHost. If the text is

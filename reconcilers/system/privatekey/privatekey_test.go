@@ -19,6 +19,8 @@ func TestAKeyIsKnownByItsNameItsModeOrItsText(t *testing.T) {
 		{"/var/cache/app/secret_key", 0o640, "x", true},
 		{"/var/cache/app/state.dat", 0o600, "Private-key-format: v1.3\n", true},
 		{"/var/cache/app/identity", 0o644, pem, true},
+		{"/var/cache/app/identity", 0o644, "AGE-SECRET-KEY-1QPZRY9X8\n", true},
+		{"/var/cache/app/identity", 0o644, "AGE-SECRET-KEY-PQ-1QPZRY9X8\n", true},
 		{"/root/.cache/app/chain.pem", 0o644, "-----BEGIN CERTIFICATE-----\n" + pem, true},
 		{"/var/cache/app/signing.key", 0o600, "", false},
 		{"/var/cache/app/chain.pem", 0o644, "-----BEGIN CERTIFICATE-----\n", false},
