@@ -4,16 +4,14 @@ import (
 	"bufio"
 	"cmp"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"io"
 	"sync"
-
-	"encoding/json/jsontext"
-	jsonv2 "encoding/json/v2"
 )
 
 // writeBufferSize is the buffer size for streaming JSON. Streaming avoids encoding/json's copies of the whole text.
-
 const writeBufferSize = 64 << 10
 
 // streamOptions match encoding/json, except that < and > are not escaped and numbers keep their full precision.

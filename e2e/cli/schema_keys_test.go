@@ -1,10 +1,9 @@
 package cli
 
 import (
+	"encoding/json/jsontext"
 	"path/filepath"
 	"testing"
-
-	"encoding/json/jsontext"
 
 	"golem/e2e/internal/harness"
 )
