@@ -88,6 +88,8 @@ func TestAnRPMFromBeforeGolemComesBackAsItWasFoundWithoutItsRepositoryOnEL9AndEL
 
 func testFoundPackages(t *testing.T, m *machine.Machine) {
 	serveRepositoryByHTTP(m)
+	// With this drop-in, the story's restarts reach systemd's limit of five starts on a slow machine, too.
+	m.Sh(`mkdir -p /run/systemd/system/shop.service.d; printf '[Unit]\nStartLimitIntervalSec=1h\n' >/run/systemd/system/shop.service.d/limit.conf`)
 	m.Sh(`dnf -qy install shop-1.0; systemctl enable -q --now shop.service
 echo mine | tee -a /etc/shop/shop.conf /etc/shop/defaults.conf; echo patched >>/usr/share/shop/lib`)
 	found := promised(m)

@@ -164,6 +164,9 @@ func (tx *transaction) execute(ctx context.Context, w *port.World, keep replace.
 		err = cmp.Or(err, s.backUp(keep))
 	}
 	if err == nil {
+		err = resetStartLimits(ctx, w, surveys)
+	}
+	if err == nil {
 		err = switchStreams(ctx, w, keep, tx.Enables, true)
 	}
 	if err != nil {
