@@ -35,8 +35,9 @@ func besideAnother(m *machine.Machine, p machine.Package) {
 func saysOnce(t *testing.T, a harness.Answer, cause string) {
 	t.Helper()
 	_, run, _ := strings.Cut(a.Stdout, "\nPlan: ")
-	last := strings.LastIndex(run, "\n\n")
-	for _, text := range []string{run[:last], run[last:] + a.Stderr} {
+	_, run, _ = strings.Cut(run, "\n\n")
+	progress, report, _ := strings.Cut(run, "\n\n")
+	for _, text := range []string{progress, report + a.Stderr} {
 		if n := strings.Count(strings.Join(strings.Fields(text), " "), cause); n != 1 {
 			t.Errorf("%q is said %d times in:\n%s", cause, n, text)
 		}
