@@ -28,7 +28,7 @@ var securityFaults = []securityFault{
 	{"site", uploadsRunScripts, "site.conf.tftpl", "in static", "sandbox"},
 	{"site", passesForgedHost, "site.conf.tftpl", "proxy_pass", "forwarded_params"},
 	{"site", servesDenied, "site.conf.tftpl", "server_name", "deny_rules"},
-	{"site", passesForeignHost, "site.conf.tftpl", "proxy_pass", "server_name ${stamp};\n    server_tokens off;\n    location ^~"},
+	{"site", passesForeignHost, "site.conf.tftpl", "proxy_pass", "${other_names}"},
 	{"python-app", codeIsReadable, "main.hcl", `directory "data"`, `directory "private"`},
 	{"sshd", liftsAddressLimit, "main.hcl", "var.users", `"AllowUsers ${name}@"`},
 }

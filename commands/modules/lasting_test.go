@@ -92,6 +92,33 @@ func TestEachReleasedCopyIsUpdatedToTodaysModule(t *testing.T) {
 	}
 }
 
+func TestAnEditOfASiteIsNotMergedIntoTheServerForOtherNames(t *testing.T) {
+	const name, edit = "site.conf.tftpl", "    add_header X-Edited yes;\n"
+	today, err := embeddedModules.ReadFile("site/" + name)
+	must(t, err)
+	merges := 0
+	for release, archive := range releasedCopies(t) {
+		released, err := unzip(archive, "site")
+		must(t, err)
+		base := string(released[name])
+		key := strings.Index(base, "ssl_certificate_key")
+		at := key + strings.Index(base[key:], "\n") + 1
+		merged, conflicts, err := merge(name, base, base[:at]+edit+base[at:], string(today))
+		must(t, err)
+		if len(conflicts) > 0 {
+			continue
+		}
+		merges++
+		above, _, _ := strings.Cut(merged, edit)
+		if server := above[strings.LastIndex(above, "\nserver {"):]; !strings.Contains(server, "domains") {
+			t.Errorf("%s: the edit is in %s", release, server)
+		}
+	}
+	if merges == 0 {
+		t.Error("the edit conflicts in every release")
+	}
+}
+
 func TestModulesKeepTheirReleasedInputsAndOutputs(t *testing.T) {
 	for release, archive := range releasedCopies(t) {
 		t.Run(release, func(t *testing.T) { wantInputsAndOutputs(t, archive) })

@@ -118,10 +118,20 @@ locals {
     serves_files       = local.root != null || contains(local.extra_names, "root") || contains(local.extra_names, "alias")
     shows_debians_page = var.root == "/var/www/html" && !contains(local.extra_names, "index")
   }
+  # The servers for other names have a template of their own. Their lines resemble the site's, so in one file,
+  # golem add --update could merge an edit of the site into them.
+  listeners = { for name in ["addresses", "port", "tls_port", "http2", "certificate", "ciphers"] : name => local.settings[name] }
+  unstamped = templatefile("site.conf.tftpl", merge(local.settings, {
+    stamp       = ""
+    other_names = templatefile("other_names.conf.tftpl", merge(local.listeners, { stamp = "" }))
+  }))
   # A name that only this version of the site answers to: nginx reports no reload that failed.
-  stamp = "${substr(sha256(templatefile("site.conf.tftpl", merge(local.settings, { stamp = "" }))), 0, 8)}.invalid"
+  stamp = "${substr(sha256(local.unstamped), 0, 8)}.invalid"
 
-  site_text = templatefile("site.conf.tftpl", merge(local.settings, { stamp = local.stamp }))
+  site_text = templatefile("site.conf.tftpl", merge(local.settings, {
+    stamp       = local.stamp
+    other_names = templatefile("other_names.conf.tftpl", merge(local.listeners, { stamp = local.stamp }))
+  }))
 }
 
 claims = distinct([
