@@ -115,7 +115,11 @@ func describeVersionChange(v view, old *scrolls.Glyph, to *target) {
 		to.Verb, to.Destroys, to.Reason = "replace", true, "undoes the old version first, then "+does
 	case retired || (ran && hasUndo(old)):
 		to.Verb, to.Destroys, to.Reason = "replace", true, undoesFirst(old)+does
-		to.Irreversible = append(to.Irreversible, "whatever the undo of the old version deletes is lost"+exceptCreated(old))
+		loss := "whatever the undo of the old version deletes is lost" + exceptCreated(old)
+		if v.Glyph.Protect { // the refusal quotes this text
+			loss += `; on_change = "rerun" skips that undo`
+		}
+		to.Irreversible = append(to.Irreversible, loss)
 	case ran && captures(v.Old):
 		to.Verb, to.Destroys, to.Reason = "replace", true, does+" in place of what the version before changed"
 	case ran:
