@@ -45,7 +45,10 @@ func newClockHost(t applytest.Cleaner) *clockHost {
 	h.Arrange = func(opened *theHost.Host) {
 		applytest.RunBySystemd(opened, h.Systemd)
 		answer := opened.Exec
+		var mu sync.Mutex // the checks of the host run and pause side by side
 		opened.Sleep = func(ctx context.Context, d time.Duration) error {
+			mu.Lock()
+			defer mu.Unlock()
 			h.step("sleep")
 			if ctx.Err() == nil {
 				h.clock += d
@@ -54,7 +57,6 @@ func newClockHost(t applytest.Cleaner) *clockHost {
 			}
 			return ctx.Err()
 		}
-		var mu sync.Mutex // the checks of the host run side by side
 		opened.Exec = func(ctx context.Context, c theHost.Command) (theHost.Output, error) {
 			mu.Lock()
 			defer mu.Unlock()
