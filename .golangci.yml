@@ -78,7 +78,7 @@ linters:
       - {path: 'state/conn\.go', linters: [sqlclosecheck]} # statements are prepared once and closed with the connection
       - {path: '^(e2e/bench/|e2e/internal/runner/|e2e/internal/mutants/)?main\.go$', linters: [forbidigo]} # the one place that exits
       - {path: '^e2e/internal/harness/(main|lock)\.go$', linters: [forbidigo]} # TestMain exits
-      # Users have X25519 and ssh keys. The public key of plan files never leaves the journal, so no quantum computer gets it.
+      # age deprecates X25519 and ssh keys, but users' recipients have such keys. So does each journal, for its plan files.
       - {text: 'SA1019: filippo\.io/age.*not post-quantum', linters: [staticcheck]}
       - {path: '_test\.go$', linters: [errcheck, forbidigo]} # a child process of a test exits; clean-up may fail
 issues:

@@ -123,8 +123,11 @@ func (a *app) run(ctx context.Context, args []string) error {
 	a.args, a.showsFullHelp = cutHelpsAllFlag(args[first:])
 	root := a.newRoot(peekCommandName(a.args))
 	a.args = moveFlagsAfterCommand(root, a.args)
-	if err := checkHelpsCommandExists(root, a.args); err != nil {
-		return err
+	// For golem UNKNOWN --help, the cli library would print the list of commands and exit 0.
+	if slices.ContainsFunc(a.args, isHelpFlag) {
+		if err := checkCommandExists(root, slices.DeleteFunc(slices.Clone(a.args), isHelpFlag)); err != nil {
+			return err
+		}
 	}
 	return root.Run(ctx, slices.Concat(args[:first], a.args))
 }

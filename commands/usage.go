@@ -121,20 +121,14 @@ func unknownCommandError(c *cli.Command, name string) error {
 // checkCommandExists returns an error if an unknown command precedes the first unknown flag. The cli library would
 // report the flag, because it parses flags first.
 func checkCommandExists(root *cli.Command, args []string) error {
-	if at, word := help.FindUnknownCommand(root, args); at != nil {
+	if at, word := help.FindUnknownCommand(root, args); at != nil && word != "help" {
 		return unknownCommandError(at, word)
 	}
 	return nil
 }
 
-// checkHelpsCommandExists refuses golem UNKNOWN --help, for which the cli library prints the parent's help.
-func checkHelpsCommandExists(root *cli.Command, args []string) error {
-	rest := slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return arg == "--help" || arg == "-h" })
-	if at, word := help.FindUnknownCommand(root, rest); len(rest) < len(args) && at != nil && word != "help" {
-		return unknownCommandError(at, word)
-	}
-	return nil
-}
+// isHelpFlag reports whether a word of the command line is --help or its short form.
+func isHelpFlag(arg string) bool { return arg == "--help" || arg == "-h" }
 
 // rewordFlagError turns a parse error of the cli library into a usage error. The library has no error types, so the
 // flag's name and value have to be cut out of its message.

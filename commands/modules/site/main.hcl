@@ -118,8 +118,8 @@ locals {
     serves_files       = local.root != null || contains(local.extra_names, "root") || contains(local.extra_names, "alias")
     shows_debians_page = var.root == "/var/www/html" && !contains(local.extra_names, "index")
   }
-  # The servers for other names have a template of their own. Their lines resemble the site's, so in one file,
-  # golem add --update could merge an edit of the site into them.
+  # The server blocks that refuse unknown host names have a template of their own. They resemble the site's server blocks,
+  # so in one shared template, golem add --update could merge a user's edit into the wrong block.
   listeners = { for name in ["addresses", "port", "tls_port", "http2", "certificate", "ciphers"] : name => local.settings[name] }
   unstamped = templatefile("site.conf.tftpl", merge(local.settings, {
     stamp       = ""

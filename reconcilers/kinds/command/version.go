@@ -116,7 +116,7 @@ func describeVersionChange(v view, old *scrolls.Glyph, to *target) {
 	case retired || (ran && hasUndo(old)):
 		to.Verb, to.Destroys, to.Reason = "replace", true, undoesFirst(old)+does
 		loss := "whatever the undo of the old version deletes is lost" + exceptCreated(old)
-		if v.Glyph.Protect { // the refusal quotes this text
+		if v.Glyph.Protect { // the error "Glyph is protected" quotes loss
 			loss += `; on_change = "rerun" skips that undo`
 		}
 		to.Irreversible = append(to.Irreversible, loss)
