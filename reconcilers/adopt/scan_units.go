@@ -10,7 +10,6 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/kinds/service"
-	"golem/reconcilers/port"
 	"golem/reconcilers/system/systemd"
 )
 
@@ -171,7 +170,7 @@ func (s *scanner) unitLinks(states map[string]string, left map[string]bool) erro
 			continue
 		}
 		dir, unit := host.Split(l.Path)
-		name, suffix, _ := port.CutLast(unit, '.')
+		name, suffix, _ := strings.CutLast(unit, ".")
 		template, instance, _ := strings.Cut(name, "@")
 		switch is := states[unit]; {
 		case dir == systemd.Dir && unit == "default.target":

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"strings"
 	"time"
 
 	"golem/internal/pattern"
@@ -117,15 +116,6 @@ func NounNames(noun string, names []string) string {
 
 // ServiceOf returns name with the suffix ".service".
 func ServiceOf(name string) string { return name + ".service" }
-
-// CutLast is like strings.Cut, but cuts at the last sep.
-func CutLast(text string, sep byte) (before, after string, found bool) {
-	at := strings.LastIndexByte(text, sep)
-	if at < 0 {
-		return text, "", false
-	}
-	return text[:at], text[at+1:], true
-}
 
 // AnyList converts strings to the value of a list attribute.
 func AnyList(names []string) []any {

@@ -49,8 +49,8 @@ func (m *model) portsOf(name string) (ports []sockets.Port) {
 			ip, number, protocol = port.Str(v, "host_ip"), fmt.Sprint(v["published"]), port.Str(v, "protocol")
 		case string: // compose v1 prints IP:PUBLISHED:TARGET/PROTOCOL
 			_, protocol, _ = strings.Cut(v, "/")
-			outside, _, _ := port.CutLast(":"+v, ':')
-			ip, number, _ = port.CutLast(outside, ':')
+			outside, _, _ := strings.CutLast(":"+v, ":")
+			ip, number, _ = strings.CutLast(outside, ":")
 			ip = strings.TrimPrefix(ip, ":")
 		}
 		if p, ok := newPort(ip, number, protocol); ok {

@@ -60,7 +60,7 @@ func addressesOf(kind, id string) []address {
 		return []address{{Engine: postgresql, Name: parts[0]}}
 	}
 	all := []address{{Engine: postgresql, Name: plain}, maria}
-	if name, host, ok := port.CutLast(plain, '@'); ok && kind == userKind {
+	if name, host, ok := strings.CutLast(plain, "@"); ok && kind == userKind {
 		all = append(all, address{Engine: mariadb, Name: name, Host: host})
 	}
 	return all

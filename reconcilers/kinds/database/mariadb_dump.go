@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 )
 
 // mariaDumpFacts is a query that runs before a dump. It asks whether the server can dump the history of versioned tables,
@@ -92,7 +91,7 @@ func (c *mariaClient) dump(ctx context.Context, db databaseEntry, to io.Writer) 
 // MariaDB cannot create a view that calls a function whose definer is missing.
 func temporaryDefiners(database string, definers []string) (create, drop string) {
 	for i, definer := range definers {
-		name, from, _ := port.CutLast(definer, '@')
+		name, from, _ := strings.CutLast(definer, "@")
 		if from == "" {
 			continue // a role
 		}

@@ -137,7 +137,7 @@ func (d database) set(name string, to versions) {
 
 // nameOf returns the installed package that NAME or NAME.ARCH means, or "".
 func (d database) nameOf(name string) string {
-	bare, _, _ := port.CutLast(name, '.')
+	bare, _, _ := strings.CutLast(name, ".")
 	for _, one := range []string{name, bare} {
 		if len(d.packages[one].named(name)) > 0 {
 			return one

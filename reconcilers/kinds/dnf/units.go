@@ -74,7 +74,7 @@ func (s *survey) unitsIn(ctx context.Context, paths []string) (all []unit, _ err
 	ids := systemd.UnitsOf(paths)
 	// A drop-in of the package does not make the unit the package's.
 	ids = slices.DeleteFunc(ids, func(id string) bool {
-		return !slices.ContainsFunc(paths, func(path string) bool { _, name, _ := port.CutLast(path, '/'); return name == id })
+		return !slices.ContainsFunc(paths, func(path string) bool { _, name, _ := strings.CutLast(path, "/"); return name == id })
 	})
 	if len(ids) == 0 || !s.w.Host.Systemd() {
 		return nil, nil

@@ -3,8 +3,8 @@ package dnf
 import (
 	"maps"
 	"slices"
+	"strings"
 
-	"golem/reconcilers/port"
 	"golem/reconcilers/system/libdnf"
 )
 
@@ -116,8 +116,8 @@ func (s *settlement) isMet(need libdnf.Need) bool {
 }
 
 func nameIn(nevra string) string {
-	withVersion, _, _ := port.CutLast(nevra, '-')
-	name, _, _ := port.CutLast(withVersion, '-')
+	withVersion, _, _ := strings.CutLast(nevra, "-")
+	name, _, _ := strings.CutLast(withVersion, "-")
 	return name
 }
 

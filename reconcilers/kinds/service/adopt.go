@@ -3,6 +3,7 @@ package service
 import (
 	"cmp"
 	"context"
+	"strings"
 
 	"golem/internal/phrases"
 	"golem/reconcilers/host"
@@ -16,7 +17,7 @@ func (Reconciler) Adopt(ctx context.Context, w *port.World, _, name string) (scr
 	if err := port.RefuseTree(w); err != nil {
 		return nil, err
 	}
-	unit, user, hasColon := port.CutLast(name, ':')
+	unit, user, hasColon := strings.CutLast(name, ":")
 	namesUser := hasColon && systemd.Suffix(unit) != "" && systemd.Suffix(name) == ""
 	if namesUser && w.Host.Systemd() {
 		return adoptUserUnit(ctx, w, unit, user)

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 )
 
 // An InfoFile is a file that dpkg keeps for one package.
@@ -20,7 +19,7 @@ func InfoFiles(h *host.Host) ([]InfoFile, error) {
 	names, err := h.ReadDir(InfoDir)
 	var all []InfoFile
 	for _, name := range slices.Sorted(slices.Values(names)) {
-		if owner, kind, ok := port.CutLast(name, '.'); ok {
+		if owner, kind, ok := strings.CutLast(name, "."); ok {
 			all = append(all, InfoFile{owner, kind})
 		}
 	}

@@ -3,8 +3,6 @@ package dpkg
 import (
 	"cmp"
 	"strings"
-
-	"golem/reconcilers/port"
 )
 
 // CompareVersions orders two Debian versions as dpkg does (deb-version(7)). It returns less
@@ -20,7 +18,7 @@ func splitVersion(v string) (epoch, upstream, revision string) {
 	if before, after, ok := strings.Cut(v, ":"); ok {
 		epoch, v = before, after
 	}
-	upstream, revision, _ = port.CutLast(v, '-')
+	upstream, revision, _ = strings.CutLast(v, "-")
 	return epoch, upstream, revision
 }
 
