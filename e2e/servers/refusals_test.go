@@ -60,7 +60,7 @@ var refusals = map[string]refusal{
 	"nginx":          {listen: "server { listen 127.0.0.1:7070; }\n", onPort: fails, onText: passes},
 	"unbound":        {listen: "  interface: 127.0.0.1\n  interface: 127.0.0.1@7070\n", onPort: refuses, onText: fails},
 	"redis-server":   {listen: "port 7070\n", onPort: fails, onText: fails},
-	"openssh-server": {listen: "Port 22\nPort 7070\n", onPort: quotes, onText: passes},
+	"openssh-server": {listen: "Port 22\nPort 7070\n", onPort: fails, onText: passes},
 	"apache2":        {listen: "Listen 127.0.0.1:7070\n", onPort: fails, onText: passes},
 	"haproxy":        {listen: "  bind 127.0.0.1:7070\n", onPort: fails, onText: passes},
 	"php-fpm":        {listen: "[other]\nuser = www-data\nlisten = 127.0.0.1:7070\npm = static\npm.max_children = 1\n", onPort: fails, onText: passes},
@@ -79,7 +79,7 @@ var refusals = map[string]refusal{
 		onPort: fails, onText: fails,
 	},
 	"squid":    {listen: "http_port 127.0.0.1:7070\n", data: "/etc/squid/new.list", onPort: fails, onText: passes, onData: passes},
-	"rsyslog":  {listen: "module(load=\"imtcp\")\ninput(type=\"imtcp\" address=\"127.0.0.1\" port=\"7070\")\n", onPort: quotes, onText: passes},
+	"rsyslog":  {listen: "module(load=\"imtcp\")\ninput(type=\"imtcp\" address=\"127.0.0.1\" port=\"7070\")\n", onPort: fails, onText: passes},
 	"fail2ban": {onText: passes},
 	// After such a reload, Caddy 2.6 never tells systemd that it is ready, and the reload's job lasts until golem's timeout.
 	"caddy":      {listen: ":7070 {\n\trespond other\n}\n", listenTrigger: "restart", onPort: fails, onText: fails},
@@ -95,7 +95,7 @@ var refusals = map[string]refusal{
 		listen: "server:\n  ip-address: 127.0.0.1\n  ip-address: 127.0.0.1@7070\n", data: "/etc/nsd/db.new",
 		onPort: fails, onText: warns, onData: fails,
 	},
-	"tinyproxy": {listen: "Port 7070\n", data: "/etc/tinyproxy/new.list", onPort: quotes, onText: warns, onData: warns},
+	"tinyproxy": {listen: "Port 7070\n", data: "/etc/tinyproxy/new.list", onPort: fails, onText: warns, onData: warns},
 	"monit":     {listen: "set httpd port 7070 use address 127.0.0.1 allow 127.0.0.1\n", onPort: fails, onText: passes},
 }
 

@@ -24,6 +24,9 @@ type Listener struct {
 // IsLoopback reports whether only the host itself reaches the socket.
 func (l Listener) IsLoopback() bool { return address(l.IP).IsLoopback() }
 
+// Link returns the target of a descriptor's link in /proc, like "socket:[4711]".
+func (l Listener) Link() string { return "socket:[" + l.inode + "]" }
+
 // listeners reads the sockets from /proc/net, without their programs. It skips unreadable files.
 func listeners(h *host.Host) (all []Listener) {
 	if h.IsAhead() { // the sockets are the builder's

@@ -6,18 +6,10 @@ import (
 	"io"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
-	"golem/internal/pattern"
 	"golem/reconcilers/host"
 	"golem/reconcilers/system/sockets"
-)
-
-var (
-	addressInUse = pattern.Of(`(?i)address (already )?in use|EADDRINUSE`)
-	// portInLog matches "0.0.0.0:80", "[::]:80", "tcp :80" and "port 80", and no time of day.
-	portInLog = pattern.Of(`(?i)(?:(?:\.\d+|\]|[\s:*]|localhost):|\bport )(\d{1,5})\b`)
 )
 
 // A takenPortError adds to a unit's failure the program that has the unit's port.
@@ -44,11 +36,8 @@ func (e *Error) LostItsPort() bool {
 // findTakenPort returns the holder of the port which a unit's log complains of, or nil.
 func findTakenPort(h *host.Host, log []string) *sockets.Listener {
 	for _, line := range log {
-		if !addressInUse().MatchString(line) {
-			continue
-		}
-		for _, match := range portInLog().FindAllStringSubmatch(line, -1) {
-			number, _ := strconv.Atoi(match[1]) // at most five digits
+		numbers, _ := sockets.InUse(line)
+		for _, number := range numbers {
 			for _, holder := range sockets.Listeners(h, func(l sockets.Listener) bool { return l.Number == number }) {
 				if holder.Program != "" {
 					return &holder

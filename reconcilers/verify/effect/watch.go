@@ -132,6 +132,9 @@ func (m *Monitor) blame(u *watch, line logLine, changed, unbuilt []string) (sear
 	if file := line.rejectedFile(changed); file != "" {
 		return regexp.QuoteMeta(file), correctFile
 	}
+	if holder := m.holderOfPort(u.unit, line, changed); holder != nil {
+		return "in ?use", freePort(*holder)
+	}
 	if len(u.files) == 1 && slices.Contains(changed, u.files[0].Path) && line.rejectsReload() {
 		return "config", correctFile
 	}
