@@ -12,8 +12,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/host"
 	"golem/reconcilers/kinds/compose"
@@ -243,12 +241,11 @@ func (u Manager) RanSince(ctx context.Context, names []string, since time.Time) 
 func (u Manager) unitRanSince(ctx context.Context, name string, since time.Time) ([]string, error) {
 	const started = "InactiveExitTimestampMonotonic"
 	unit, err := systemd.Properties(ctx, u.world.Host, name, "Id", "ActiveState", started)
-	var now unix.Timespec
-	if err := errors.Join(err, unix.ClockGettime(unix.CLOCK_MONOTONIC, &now)); err != nil || unit["Id"] == systemd.System.OwnService(u.world.Host) {
+	if err != nil || unit["Id"] == systemd.System.OwnService(u.world.Host) {
 		return nil, err
 	}
 	micros, _ := strconv.ParseInt(unit[started], 10, 64) // 0 for never
-	hasRun := systemd.IsUp(unit["ActiveState"]) || time.Duration(now.Nano()-micros*1000) < time.Since(since)
+	hasRun := systemd.IsUp(unit["ActiveState"]) || host.MonotonicNow()-time.Duration(micros)*time.Microsecond < time.Since(since)
 	if micros == 0 { // systemd forgets a stopped unit that is not enabled, but its log does not
 		entries, err := systemd.ReadJournal(ctx, u.world.Host, host.QueryTimeout, systemd.Since(since), "_PID=1", "JOB_TYPE=start", "UNIT="+unit["Id"])
 		if err != nil {

@@ -65,6 +65,9 @@ func (v view) apply(store port.Store, turns []*port.Turn, lead *port.Turn, tx tx
 	if err := v.copyUnavailable(turns[len(turns)-1].Step, &tx); err != nil {
 		return err
 	}
+	if err := v.clearStartLimits(tx.Effects); err != nil {
+		return err
+	}
 	if v.session, err = v.recorder().Begin(store, turns[len(turns)-1], &tx); err != nil {
 		return err
 	}

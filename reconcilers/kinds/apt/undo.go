@@ -69,6 +69,9 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 	if err := clearMarksTemps(ctx, w, r.keep); err != nil {
 		return err
 	}
+	if err := r.clearStartLimits(inv.Whole); err != nil {
+		return err
+	}
 	if r.session, err = scripts.For(ctx, w, nil).BeginUndo(store, s, inv.Whole, r.targets); err != nil {
 		return err
 	}

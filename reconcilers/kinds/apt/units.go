@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/kinds/apt/scripts"
+	"golem/reconcilers/kinds/apt/txn"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/systemd"
 	"golem/reconcilers/undo/changeset"
@@ -47,6 +48,15 @@ func (b *batch) listUnits() error {
 		}
 	}
 	return nil
+}
+
+// clearStartLimits lets the scripts of the packages that change their version restart their services.
+func (v view) clearStartLimits(effects []txn.Effect) error {
+	var ids []string
+	for _, e := range effects {
+		ids = append(ids, e.Services...)
+	}
+	return systemd.ClearStartLimits(v.ctx, v.w, ids...)
 }
 
 // runningUnits lists the running units that a package ships or generates. If removed is set, the rest of the plan treats

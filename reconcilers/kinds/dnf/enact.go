@@ -164,7 +164,7 @@ func (tx *transaction) execute(ctx context.Context, w *port.World, keep replace.
 		err = cmp.Or(err, s.backUp(keep))
 	}
 	if err == nil {
-		err = resetStartLimits(ctx, w, surveys)
+		err = systemd.ClearStartLimits(ctx, w, restartedUnits(surveys)...)
 	}
 	if err == nil {
 		err = switchStreams(ctx, w, keep, tx.Enables, true)

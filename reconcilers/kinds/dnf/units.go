@@ -133,10 +133,8 @@ func (s *survey) unitEffects(w *port.World, key scrolls.Key) (all []port.UnitEff
 	return all
 }
 
-// resetStartLimits clears systemd's count of recent starts for the running units that the transaction may restart.
-// After a few quick runs, systemd would otherwise stop such a unit and refuse its start.
-func resetStartLimits(ctx context.Context, w *port.World, surveys []*survey) error {
-	var ids []string
+// restartedUnits returns the running units that the transaction's scriptlets may restart.
+func restartedUnits(surveys []*survey) (ids []string) {
 	for _, s := range surveys {
 		for _, u := range s.units {
 			if u.IsRunning && len(s.To) > 0 {
@@ -144,7 +142,7 @@ func resetStartLimits(ctx context.Context, w *port.World, surveys []*survey) err
 			}
 		}
 	}
-	return systemd.System.ResetFailed(ctx, w, ids...)
+	return ids
 }
 
 // correctUnits stops the units that a removed package has left running. It restores those of a package that is back, and the host's own.

@@ -107,11 +107,6 @@ func (Reconciler) Fire(ctx context.Context, w *port.World, g *scrolls.Glyph, res
 	if err := systemd.RereadFiles(ctx, w, u); err != nil {
 		return false, err
 	}
-	if action != "reload" && u.NearsStartLimit() {
-		if err := systemd.System.ResetFailed(ctx, w, u.ID); err != nil {
-			return false, err
-		}
-	}
 	watch, err := actWithFollowers(ctx, w, g.Key, action, u)
 	if err != nil {
 		return false, err

@@ -113,9 +113,6 @@ func actOnUserUnit(ctx context.Context, w *port.World, m *systemd.Manager, verb 
 	if u.NeedReload || !u.Known() {
 		err = m.Reread(ctx, w, changedFilesOf(w, m)...)
 	}
-	if err == nil && u.Active == "failed" {
-		err = m.ResetFailed(ctx, w, u.Name)
-	}
 	if err == nil {
 		err = m.Act(ctx, w, verb, u.Name)
 	}

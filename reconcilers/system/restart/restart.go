@@ -210,6 +210,9 @@ func Together(ctx context.Context, w *port.World, verb string, ids []string) (fa
 	if len(ids) == 0 {
 		return nil, nil
 	}
+	if err := systemd.ClearStartLimits(ctx, w, ids...); err != nil {
+		return nil, err
+	}
 	cause := systemd.Change(ctx, w, append([]string{verb, "--"}, ids...)...)
 	if cause == nil {
 		return nil, nil

@@ -9,6 +9,7 @@ import (
 	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/due"
 	"golem/reconcilers/port/readback"
 	"golem/reconcilers/system/configtest"
 )
@@ -38,16 +39,11 @@ func Stop(ctx context.Context, w *port.World, ids ...string) error {
 	return nil
 }
 
-// Start starts a unit unless it is running. It resets a failed unit first, which might otherwise hit its start limit.
+// Start starts a unit unless it is running.
 func Start(ctx context.Context, w *port.World, id string) error {
 	u, err := Find(ctx, w, id)
 	if err != nil || u.Running() {
 		return err
-	}
-	if u.NearsStartLimit() {
-		if err := System.ResetFailed(ctx, w, id); err != nil {
-			return err
-		}
 	}
 	if u.Loops() { // a start would wait for systemd's next try
 		return Act(ctx, w, "restart", id)
@@ -69,7 +65,13 @@ func (m *Manager) Act(ctx context.Context, w *port.World, verb, id string) error
 	if !w.Host.IsUp() { // as in the undo of a step from before the shutdown
 		return nil
 	}
+	isStart := verb != due.Reload
 	if m != System {
+		if isStart {
+			if err := m.clearStartLimit(ctx, w, id); err != nil {
+				return err
+			}
+		}
 		if err := m.Change(ctx, w, verb, "--", id); err != nil {
 			return m.Explain(ctx, w, verb, id, err)
 		}
@@ -82,6 +84,11 @@ func (m *Manager) Act(ctx context.Context, w *port.World, verb, id string) error
 		return err
 	}
 	finishing := context.WithoutCancel(ctx) // an interrupt lets the current step finish
+	if isStart {
+		if err := m.clearStartLimit(finishing, w, id); err != nil {
+			return err
+		}
+	}
 	a, err := beginAction(finishing, w, verb, id)
 	if err != nil {
 		return err

@@ -55,7 +55,9 @@ type Unit struct {
 	// Parts are the units that name this one in PartOf or BindsTo.
 	Parts []string
 
-	settlingPID int // see the function of that name
+	// The functions of the same names describe these fields.
+	settlingPID      int
+	hasStartedLately bool
 }
 
 // Known reports whether there is such a unit. It may be masked.
@@ -127,7 +129,7 @@ func readUnit(name, block string) *Unit {
 		TriggeredBy:     lists("TriggeredBy"), Triggers: lists("Triggers"),
 		RequiredBy: lists("RequiredBy", "RequisiteOf", "BoundBy", "ConsistsOf"), Conflicts: lists("Conflicts", "ConflictedBy"),
 		Pulls: lists("Requires", "Wants", "BindsTo", "Upholds"), PulledBy: lists("RequiredBy", "WantedBy", "BoundBy", "UpheldBy"),
-		After: lists("After"), Parts: lists("ConsistsOf", "BoundBy"), settlingPID: settlingPID(p),
+		After: lists("After"), Parts: lists("ConsistsOf", "BoundBy"), settlingPID: settlingPID(p), hasStartedLately: hasStartedLately(p),
 	}
 }
 
@@ -147,10 +149,6 @@ func (u *Unit) FromScript() bool { return strings.HasPrefix(u.Source, "/etc/init
 
 // Loops reports whether the unit has exited and is waiting for an automatic restart.
 func (u *Unit) Loops() bool { return u.Sub == AutoRestart }
-
-// NearsStartLimit reports whether the unit has failed lately, so that systemd may refuse a start whatever the unit's files say.
-// That holds even if one of systemd's own restarts has succeeded.
-func (u *Unit) NearsStartLimit() bool { return u.Active == "failed" || u.Loops() || u.Restarts > 0 }
 
 const AutoRestart = "auto-restart"
 

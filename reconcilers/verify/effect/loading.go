@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"golem/reconcilers/host"
 	"golem/reconcilers/host/proc"
 )
 
@@ -33,14 +34,14 @@ func (m *Monitor) awaitLoaded(ctx context.Context, unit string, began time.Time)
 	if !isRecent() && !tellsByMask {
 		return
 	}
-	for deadline := monotonicNow() + maxLoadingWait; ctx.Err() == nil; time.Sleep(loadingPoll) {
+	for deadline := host.MonotonicNow() + maxLoadingWait; ctx.Err() == nil; time.Sleep(loadingPoll) {
 		processes := processesOf(m.root, unit)
 		isInReload := tellsByMask && slices.ContainsFunc(processes, holdsHangUp)
 		mayBeInReload := isRecent() && slices.ContainsFunc(processes, m.isWorking)
 		if !isInReload && !mayBeInReload {
 			break
 		}
-		if monotonicNow() > deadline {
+		if host.MonotonicNow() > deadline {
 			m.host.Unanswered.AddNote("%s was still busy with a reload after %s, so golem may have missed an error in its log.", unit, maxLoadingWait)
 			return
 		}

@@ -71,7 +71,7 @@ func (f *Forecast) Monitor(ctx context.Context, w *port.World, ignore []string, 
 			Run: f.Run, host: w.Host, isRun: true, ignore: slices.Concat(ignore, f.ignore), needsNoRestart: f.needsNoRestart, index: f.index,
 			writtenTriggers: f.writtenTriggers, omitted: f.omitted, sysctlBefore: f.sysctlBefore, startOnly: f.startOnly, onlyComments: f.onlyComments,
 		},
-		forecast: f, world: w, root: rootfs.Root(w.Host.Root), failsLeaves: failsLeaves, began: monotonicNow(),
+		forecast: f, world: w, root: rootfs.Root(w.Host.Root), failsLeaves: failsLeaves, began: host.MonotonicNow(),
 		earlier: f.verifiedEarlier(ctx, w), firstLogSizes: map[string]int64{}, suspended: map[string]leafState{},
 		recoveredAt: map[string]time.Time{}, triggerKeys: map[string]scrolls.Key{}, activeBefore: activeUnits(w.Host, "*.service"),
 		served: map[string]bool{},
@@ -98,7 +98,7 @@ func (m *Monitor) Close() {
 
 // BeforeBatch records that golem begins to apply a group of changes. sort is their resource type, such as paths or packages.
 func (m *Monitor) BeforeBatch(sort string) {
-	m.batchBegan = monotonicNow()
+	m.batchBegan = host.MonotonicNow()
 	if sort != port.PathSort && m.isLive() { // a program may start or stop any service
 		m.index, m.ports.tracksNewUnits = nil, true
 		m.ports.start()
@@ -112,7 +112,7 @@ func (m *Monitor) AddTurn(t *port.Turn) {
 	}
 	at := m.batchBegan // a command may reload a service right after its own change
 	if t.Sort == port.PathSort {
-		at = monotonicNow()
+		at = host.MonotonicNow()
 		delete(m.served, t.Resource)
 		m.mayHaveNewReaders = m.mayHaveNewReaders || (m.hasRunPrograms && isSettingsTurn(t))
 	} else {
@@ -140,7 +140,7 @@ func (m *Monitor) AddTurn(t *port.Turn) {
 // because golem cannot reliably verify that.
 func (m *Monitor) AddTrigger(t port.Trigger, g *scrolls.Glyph, resource string) {
 	m.addHandler(g, "run")
-	m.addCommand(g, monotonicNow())
+	m.addCommand(g, host.MonotonicNow())
 	m.triggerKeys[resource] = g.Key
 	m.fired = append(m.fired, func(p Pending) bool { return p.isLoadedBy(t, g, resource) })
 }
@@ -171,7 +171,7 @@ func (m *Monitor) beforeAction(ctx context.Context, verb, unit string) (done fun
 			m.watches = append(m.watches, m.newWatch(verb, id, open))
 		}
 	}
-	at := monotonicNow()
+	at := host.MonotonicNow()
 	return func(err error) {
 		if err != nil { // the error already quotes the unit's log
 			m.dropWatches(isReplaced)
@@ -192,7 +192,7 @@ func (m *Monitor) followers(unit string) (ids []string) {
 }
 
 func (m *Monitor) newWatch(verb, unit string, open map[string]string) *watch {
-	u := &watch{action: action{verb, unit, monotonicNow()}, wasRunning: len(open) > 0, logSizes: logSizes(m.root, unit, open)}
+	u := &watch{action: action{verb, unit, host.MonotonicNow()}, wasRunning: len(open) > 0, logSizes: logSizes(m.root, unit, open)}
 	u.settling = m.newSettling(verb, unit)
 	systemd.SetLogSizes(m.host, unit, u.logSizes)
 	for file, size := range u.logSizes {
@@ -289,7 +289,7 @@ func (m *Monitor) Undo(ctx context.Context, steps []*state.Step, failure error) 
 	for _, p := range m.pendingFiles(m.earlier) {
 		isRestored := slices.ContainsFunc(m.changes, func(c change) bool { return c.path == p.Path && byUndoneStep(c) })
 		if isRestored && m.isLoaded(p) && !slices.ContainsFunc(m.skipped, p.isSameFile) {
-			p.At, p.Needs = monotonicNow(), reload
+			p.At, p.Needs = host.MonotonicNow(), reload
 			m.restored = append(m.restored, p)
 		}
 	}
@@ -308,7 +308,7 @@ func (m *Monitor) Undo(ctx context.Context, steps []*state.Step, failure error) 
 // reload skipped a restored file, as BIND does with a zone that is older than the loaded one.
 func (m *Monitor) BeginLeaf() {
 	for _, u := range m.watches {
-		if len(m.restored) > 0 && u.opens.sawNone() && monotonicNow()-u.at >= settleTime {
+		if len(m.restored) > 0 && u.opens.sawNone() && host.MonotonicNow()-u.at >= settleTime {
 			u.files[0].Needs = restart
 			f := describe(u.files, "%s did not open the restored %s, so it may use the undone change until a %s.")
 			f.IsInStatus = false

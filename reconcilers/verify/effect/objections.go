@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"golem/internal/pattern"
+	"golem/reconcilers/host"
 )
 
 // These patterns see a log line in lower case, and without its paths.
@@ -52,7 +53,7 @@ func (m *Monitor) noteObjection(u *watch, lines []logLine) {
 
 // noteUnopened keeps the files pending that a unit's reload did not open, or could not.
 func (m *Monitor) noteUnopened(u *watch) {
-	openedNone := u.opens.sawNone() && monotonicNow()-u.at >= settleTime
+	openedNone := u.opens.sawNone() && host.MonotonicNow()-u.at >= settleTime
 	for _, p := range u.files {
 		user := whoCannotRead(m.host, u.unit, p.Path)
 		switch {
@@ -72,6 +73,6 @@ func (m *Monitor) noteUnopened(u *watch) {
 // withObstacle returns p with the result of the latest reload in place of an earlier one. Only a later reload or restart
 // then loads the file.
 func (p Pending) withObstacle(obstacle string) Pending {
-	p.At, p.Obstacle, p.Objection, p.ReloadSkipped = monotonicNow(), obstacle, "", false
+	p.At, p.Obstacle, p.Objection, p.ReloadSkipped = host.MonotonicNow(), obstacle, "", false
 	return p
 }

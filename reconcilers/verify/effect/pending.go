@@ -10,8 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"golem/internal/pattern"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/rootfs"
@@ -150,14 +148,7 @@ func scrollOf(w *port.World, file string) string {
 	return ""
 }
 
-// monotonicNow reads the clock of systemd's timestamps, which setting the time does not move.
-func monotonicNow() time.Duration {
-	var now unix.Timespec
-	_ = unix.ClockGettime(unix.CLOCK_MONOTONIC, &now) // this clock always exists
-	return time.Duration(now.Nano())
-}
-
-func wallTime(at time.Duration) time.Time { return time.Now().Add(at - monotonicNow()) }
+func wallTime(at time.Duration) time.Time { return time.Now().Add(at - host.MonotonicNow()) }
 
 // decodePending decodes the journal's list of changed files that services have not loaded. It drops entries from
 // before the last reboot, and those that belong to no scroll.
@@ -185,7 +176,7 @@ func readLoadTimes(ctx context.Context, h *host.Host, unit string, since time.Du
 		h.Unanswered.AddNote("golem could not find out whether %s has loaded its files: %s.", unit, strings.TrimSuffix(cause, "."))
 	}
 	if err != nil || !systemd.IsUp(values["ActiveState"]) {
-		return loadTimes{started: monotonicNow()}
+		return loadTimes{started: host.MonotonicNow()}
 	}
 	timeOf := func(name string) time.Duration {
 		microseconds, _ := strconv.ParseInt(values[name], 10, 64) // 0 for never

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"golem/reconcilers/host"
 	"golem/reconcilers/host/rootfs"
 	"golem/reconcilers/host/sockdiag"
 )
@@ -113,7 +114,7 @@ func (t *portTracker) changes(root rootfs.Root, began time.Time) (all []PortChan
 		open := openFiles(root, unit)
 		ports := withoutQueryPorts(portsAmong(open, now))
 		c := PortChange{unit, missingFrom(t.before, ports), missingFrom(now, t.ofUnit[unit])}
-		mayBeStarting := len(open) > 0 && len(ports) == 0 && monotonicNow()-t.actedAt[unit] < settleTime
+		mayBeStarting := len(open) > 0 && len(ports) == 0 && host.MonotonicNow()-t.actedAt[unit] < settleTime
 		if len(c.Opened)+len(c.Closed) > 0 && !mayBeStarting {
 			all = append(all, c)
 		}

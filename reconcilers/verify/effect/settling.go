@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/settle"
 	"golem/reconcilers/system/systemd"
@@ -59,7 +60,7 @@ func (m *Monitor) settle(ctx context.Context, units []port.StartedUnit, left tim
 	for i, u := range watches {
 		s := u.settling
 		s.MainPID = units[i].MainPID
-		if !s.Add(m.samplerOf(u.unit).Sample(&s.Watch), monotonicNow()-u.at+left) {
+		if !s.Add(m.samplerOf(u.unit).Sample(&s.Watch), host.MonotonicNow()-u.at+left) {
 			answer = port.NotSettledYet
 		}
 		if s.IsHopeless() {

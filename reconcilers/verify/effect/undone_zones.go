@@ -26,7 +26,7 @@ func (u Undo) UnloadedZones(ctx context.Context, w *port.World, stored string) (
 	if root.Lacks(bindProgram) {
 		return nil, stored
 	}
-	sinceBoot := func(t time.Time) time.Duration { return max(0, monotonicNow()-time.Since(t)) }
+	sinceBoot := func(t time.Time) time.Duration { return max(0, host.MonotonicNow()-time.Since(t)) }
 	m := &Monitor{
 		timeline: timeline{host: w.Host, isRun: true, Run: Run{Ignored: ignoreNothing}},
 		world:    w, root: root, began: sinceBoot(u.RunBegan), earlier: decodePending(w, stored),

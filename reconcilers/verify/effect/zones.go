@@ -127,7 +127,7 @@ func (m *Monitor) addWrite(t *port.Turn, at time.Duration) {
 
 // addUndoneWrites records that some steps' files are about to get their earlier content.
 func (m *Monitor) addUndoneWrites(isUndone map[*state.Step]bool) {
-	at := monotonicNow()
+	at := host.MonotonicNow()
 	for _, c := range slices.Backward(m.writes) {
 		if isUndone[c.step] {
 			m.writes = append(m.writes, change{path: c.path, key: c.key, at: at, from: c.to, to: c.from})
@@ -164,7 +164,7 @@ func (m *Monitor) unloadedZones(ctx context.Context) (all []Pending) {
 // pendingZone describes a zone after the writes of its file. The result has no Obstacle if BIND has not declined the file.
 func (m *Monitor) pendingZone(z zone, writes []change, lines []logLine) Pending {
 	last := writes[len(writes)-1]
-	p := Pending{Key: last.key, Path: z.file, Unit: bindUnit, Zone: z.id, Needs: restart, At: monotonicNow(), Loaded: writes[0].from, Fired: true}
+	p := Pending{Key: last.key, Path: z.file, Unit: bindUnit, Zone: z.id, Needs: restart, At: host.MonotonicNow(), Loaded: writes[0].from, Fired: true}
 	if i := slices.IndexFunc(m.earlier, p.isSameFile); i >= 0 {
 		p.Loaded = m.earlier[i].Loaded
 	}
