@@ -30,7 +30,8 @@ type trial struct {
 	// dies marks a change that is built to end the server within the watch.
 	dies bool
 	// settles marks a change whose watch must end early.
-	settles bool
+	settles     bool
+	isUnderLoad bool
 }
 
 var reload, restart, both = []string{"reload"}, []string{"restart"}, []string{"reload", "restart"}
@@ -62,7 +63,8 @@ func TestTheEarlyEndMissesNothingThatTheFullWatchFails(t *testing.T) {
 				}
 				for _, c := range slices.Concat([]trial{good}, studyMistakes[s.name], ownMistakes[s.name]) {
 					for _, verb := range c.verbs {
-						c.dies = c.dies && load == "idle" // a busy host may delay the death past the watch
+						c.isUnderLoad = load == "busy"
+						c.dies = c.dies && !c.isUnderLoad // a busy host may delay the death past the watch
 						t.Run(c.name+", "+verb, func(t *testing.T) { h.compareWatches(t, c, verb) })
 					}
 				}
@@ -91,7 +93,7 @@ func (h serverHost) settingsDir() string { return path.Join("/etc", strings.Spli
 
 func (h serverHost) compareWatches(t *testing.T, c trial, verb string) {
 	early, full := h.try(c, verb, ""), h.try(c, verb, `stays_up = "3s"`)
-	t.Logf("exit %d in %.1f s; in full, exit %d in %.1f s", early.code, early.seconds, full.code, full.seconds)
+	t.Logf("exit %d in %.1f s, settled: %t; in full, exit %d in %.1f s", early.code, early.seconds, early.hasSettled, full.code, full.seconds)
 	if _, failures, hasFailed := strings.Cut(early.output, `"failures":`); hasFailed && early.code != 0 {
 		t.Logf("%.200s", failures)
 	}
@@ -105,9 +107,11 @@ func (h serverHost) compareWatches(t *testing.T, c trial, verb string) {
 		fault = "a written stays_up ends early"
 	case c.dies && full.code != 3:
 		fault = "the full watch sees no death"
-	case full.code != 0 && early.code == 0:
-		fault = "the early end misses a failure"
 	case early.code != 0: // under load, even the full watch may miss a late death
+	case full.code != 0 && c.isUnderLoad && !early.hasSettled:
+		t.Log("both watches ran in full, and the load has delayed one death past its watch")
+	case full.code != 0:
+		fault = "the early end misses a failure"
 	case !reflect.DeepEqual(early.NotInEffect, full.NotInEffect) || !reflect.DeepEqual(early.Ports, full.Ports):
 		fault = "the warnings or ports differ"
 	case len(early.LoggedErrors) == 0 && len(full.LoggedErrors) > 0 && !c.needsClient:
