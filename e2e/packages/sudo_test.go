@@ -8,17 +8,33 @@ import (
 	"golem/e2e/internal/machine"
 )
 
-func TestThePlanSaysThatSudoRefusesToGo(t *testing.T) {
+func TestSudoStaysWhileRootHasNoPasswordAndItsRulesGo(t *testing.T) {
 	t.Parallel()
 	m := machine.Boot(t)
-	const warning = "sudo refuses its removal"
-	m.Declare("policy {\n retry { max_attempts = 1 }\n}\n" + `apt "sudo" {}`)
-	saysNot(t, m.Apply().Stdout, warning)
-	if plan := m.Plan("--destroy"); strings.Count(plan, warning) != 1 {
+	const refusal, rule = "sudo refuses its removal", "/etc/sudoers.d/deploy"
+	const scroll = `apt "sudo" {}
+user "deploy" {}
+file "` + rule + `" {
+  content = "deploy ALL=(root) NOPASSWD: ALL\n"
+  mode    = "0440"
+}`
+	m.Declare(scroll)
+	saysNot(t, m.Apply().Stdout, refusal)
+	harness.Says(t, m.Destroy().Stdout, "it stays: "+refusal)
+	harness.Says(t, m.Installed("sudo"), "install ok installed")
+	if m.Exists(rule) || m.Run("id", "deploy").Code == 0 {
+		t.Error("the user or its rule stays")
+	}
+
+	m.Declare(`apt "sudo" { ensure = "absent" }`)
+	if plan := m.Plan(); strings.Count(plan, refusal) != 1 {
 		t.Errorf("the plan does not warn once:\n%s", plan)
 	}
-	harness.Says(t, m.Golem(3, machine.DestroySite...).Stdout, warning)
+
 	m.Must("usermod", "--password", "$y$known-to-nobody", "root")
-	saysNot(t, m.Destroy().Stdout, warning)
+	m.Must("apt-get", "purge", "--yes", "sudo")
+	m.Declare(scroll)
+	m.Apply()
+	saysNot(t, m.Destroy().Stdout, refusal)
 	m.Has("sudo-")
 }

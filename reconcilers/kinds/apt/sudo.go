@@ -8,22 +8,28 @@ import (
 	"golem/reconcilers/system/passwd"
 )
 
-// warnOfSudo warns that sudo's script refuses the removal while root has no password. It also warns if /etc/shadow is
-// unreadable.
+// sudo's script refuses the package's removal while root has no password, since nobody might become root afterwards.
+const sudoRefuses = "sudo refuses its removal while root has no password"
+
+// isNeededSudo reports whether the package is sudo, and refuses its removal. It also does so if /etc/shadow is unreadable.
+func (t *turn) isNeededSudo() bool {
+	if t.Resource != "sudo" || !t.now.Installed() {
+		return false
+	}
+	accounts, err := passwd.Read(t.w)
+	if err != nil {
+		return true
+	}
+	root, _ := accounts.Line(passwd.ShadowFile, "root")
+	hash := passwd.Field(root, passwd.ShadowHash)
+	return hash == "*" || strings.HasPrefix(hash, "!")
+}
+
+// warnOfSudo warns of a removal that sudo will refuse, as for ensure = "absent".
 func (t *turn) warnOfSudo(out *port.Turn) {
-	if t.Resource != "sudo" || !t.now.Installed() || t.want.Installed() {
-		return
-	}
-	if accounts, err := passwd.Read(t.w); err == nil {
-		root, _ := accounts.Line(passwd.ShadowFile, "root")
-		if hash := passwd.Field(root, passwd.ShadowHash); hash != "*" && !strings.HasPrefix(hash, "!") {
-			return
-		}
-	}
-	warning := port.Warning{
-		Message: `sudo refuses its removal while root has no password, and the leaf then fails. Give root one, or first apply sudo with on_undeclare = "leave".`,
-	}
-	if !slices.Contains(out.Warnings, warning) { // this function runs twice for the same change
+	warning := port.Warning{Message: sudoRefuses + ", and the leaf then fails. Give root one."}
+	isNew := !slices.Contains(out.Warnings, warning) // this function runs twice for the same change
+	if isNew && !t.want.Installed() && t.isNeededSudo() {
 		out.Warnings = append(out.Warnings, warning)
 	}
 }
