@@ -53,5 +53,10 @@ func TestATableOfPostfixMustBeBuilt(t *testing.T) {
 	ask(m, 3, "status", "status").warns()
 	ask(m, 0, "report", "rollback", "--auto-approve").warns()
 	ask(m, 3, "status", "status").warns() // the last apply is still a failed one
+	recipient := m.Must("postmap", "-q", "info@localhost", source)
 	ask(m, 0, "report", machine.DestroySite...).warns()
+
+	// The rollback of a destroy writes the source anew, and takes the table from the journal.
+	ask(m, 0, "report", "rollback", "--auto-approve").warns()
+	harness.Says(t, m.Must("postmap", "-q", "info@localhost", source), recipient)
 }

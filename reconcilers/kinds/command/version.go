@@ -261,6 +261,8 @@ func planRestore(w *port.World, v view, held *Held, steps []*Held, found *change
 	}
 	own := changeset.Index(held.paths())
 	rules.Data, rules.IsGivenUp = found.DataPaths(), func(at string) bool { return own[at] == nil }
+	// A rollback that brings a triggered command back writes the command's sources anew. A result like a table of Postfix must not be older.
+	rules.WritesAnew = held == nil && len(argumentsOf(v.Glyph.Attrs).triggeredBy) > 0
 	var since []changeset.Path
 	for _, step := range steps {
 		since = changeset.Compose(w.Host, w.Blobs, since, step.paths())

@@ -127,6 +127,11 @@ func Plan(w *port.World, set []Path, rules Rules) (*Return, error) {
 		return nil, err
 	}
 	pl.finish()
+	for i := range pl.Paths {
+		if p := &pl.Paths[i]; rules.WritesAnew && !p.Before.SameContent(p.After) {
+			p.After.Mtime = 0
+		}
+	}
 	return pl.Return, nil
 }
 

@@ -48,6 +48,8 @@ type Rules struct {
 	KeepsNewer bool
 	// BacksUpKeys makes the undo back up each private key that it deletes or overwrites, unless a package ships that key.
 	BacksUpKeys bool
+	// WritesAnew gives each file whose content the undo restores the current time, and not its saved one.
+	WritesAnew bool
 	// Others lists the file changes of the other commands and packages that stay installed.
 	Others []Other
 	// IsGivenUp, if set, reports whether the change of a path ended the program's hold on it, as its removal does. Undoing
