@@ -58,11 +58,16 @@ func (s *changeTracker) isAsPlanned() bool { return !s.hasDeviated }
 func (s *changeTracker) changedExternally(p *plan.Plan, planned, now *port.Turn) bool {
 	mayDiffer := s.programsRan || s.changed[host.RecordKey(planned.Sort, planned.Resource)] || (now.SawBeyond && len(s.changed) > 0)
 	inTree := func(dir string) bool { return host.Beneath(planned.Resource, dir) }
-	mayDiffer = mayDiffer || slices.ContainsFunc(s.movedTrees, inTree)
+	mayDiffer = mayDiffer || slices.ContainsFunc(s.movedTrees, inTree) || slices.ContainsFunc(now.Reads, s.hasChangedPath)
 	if mayDiffer || (planned.Seen != nil && !now.Moved(planned)) {
 		return false
 	}
 	return now.Moved(s.firstTurn(p, planned))
+}
+
+// hasChangedPath reports whether the run has changed a path, or moved a directory above it.
+func (s *changeTracker) hasChangedPath(path string) bool {
+	return s.changed[host.RecordKey(port.PathSort, path)] || slices.ContainsFunc(s.movedTrees, func(dir string) bool { return host.Beneath(path, dir) })
 }
 
 // changesOnlyPlainPath reports whether a turn changes just one file or directory, and nothing that the turns of other

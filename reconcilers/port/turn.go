@@ -87,6 +87,8 @@ type Turn struct {
 	// SawBeyond is true if the observed state (Seen) depends on resources that other glyphs may change, like a file. Once
 	// the run has changed the host, apply accepts that this state differs from the plan.
 	SawBeyond bool
+	// Reads is a narrower SawBeyond: Seen may differ from the plan once the run has changed one of these real paths.
+	Reads []string
 	// Touches lists the paths that this change creates or modifies, apart from its own resource.
 	Touches []string
 	// Displaces lists the files that this change overwrites or deletes, and whose content no glyph declared. The engine

@@ -52,6 +52,18 @@ func observeHome(w *port.World, s *userState) error {
 	return err
 }
 
+// observedPaths returns the real paths that observeHome reads for a user. Other glyphs may change them.
+func observedPaths(w *port.World, s userState) []string {
+	if s.home() == "" {
+		return nil
+	}
+	at, err := w.Resolve(s.home(), true)
+	if err != nil {
+		return nil // observeHome ignores such a home, too
+	}
+	return []string{s.home(), at.Real, path.Join(at.Real, sshDir, keysName)}
+}
+
 // newHome plans the home of a new user.
 func (t *turn) newHome(home string, system bool) error {
 	at, err := t.w.Resolve(home, true)

@@ -42,6 +42,7 @@ func (u users) Hooks() single.Hooks[userState] {
 		LookFor:   u.LookFor,
 		Carry:     u.Carry,
 		Compared:  u.Compared,
+		Reads:     observedPaths,
 		Settle:    u.Settle,
 		Prepare:   u.Prepare,
 		Capture:   u.Capture,

@@ -24,6 +24,8 @@ type Hooks[S any] struct {
 	Compared func(s S) any
 	// Resting returns s without the fields that change by themselves. Apply ignores those when it checks the plan.
 	Resting func(s S) S
+	// Reads returns the real paths from which a part of s comes, if other glyphs may change them; see port.Turn.
+	Reads func(w *port.World, s S) []string
 	// There reports whether the resource exists. Set it if Show returns a map even for an absent resource.
 	There func(v View[S]) bool
 

@@ -99,6 +99,9 @@ func (r Reconciler[S]) Turn(ctx context.Context, w *port.World, req port.Request
 		seen = r.hooks.Resting(seen)
 	}
 	t := &port.Turn{Request: req, Seen: r.sight(seen)}
+	if r.hooks.Reads != nil && w.Applying {
+		t.Reads = r.hooks.Reads(w, v.Now)
+	}
 	if len(req.Set) > 0 && t.Unobserved(r.kind, t.OnlyLayer(), v.Glyph) {
 		return t, nil
 	}

@@ -93,6 +93,19 @@ func drawUserScroll(t *rapid.T) *scrolls.Scroll {
 			two.Glyphs = append(two.Glyphs, g)
 		}
 	}
+	if rapid.Bool().Draw(t, "declares fay") { // a system user, whose home another glyph makes
+		const home = "/srv/fay"
+		comment := rapid.SampledFrom([]string{"one", "two"}).Draw(t, "fay comment")
+		fay := scrolls.Attrs{"name": "fay", "uid": json.Number("604"), "system": true, "home": home, "comment": comment}
+		glyphs := []*scrolls.Glyph{applytest.Glyph("user", fay), applytest.Glyph("directory", scrolls.Attrs{"path": home})}
+		if rapid.Bool().Draw(t, "fay's home comes first") {
+			slices.Reverse(glyphs)
+		}
+		for _, g := range glyphs[:rapid.IntRange(1, 2).Draw(t, "glyphs for fay")] {
+			g.Leaf = one.Path
+			one.Glyphs = append(one.Glyphs, g)
+		}
+	}
 	leaves := slices.DeleteFunc([]*scrolls.Leaf{one, two}, func(l *scrolls.Leaf) bool { return len(l.Glyphs) == 0 })
 	return applytest.ScrollOf(leaves...)
 }
@@ -122,7 +135,9 @@ func drawUserAttrs(t *rapid.T, name string, uid int, groups []any) scrolls.Attrs
 	if name == "cat" { // whose home golem makes
 		maybe("authorized_keys", []any{applytest.LawKeyText + "one"}, []any{applytest.LawKeyText + "one", applytest.LawKeyText + "two"})
 	}
-	if a["locked"] != nil && a["authorized_keys"] != nil && a["expires"] == nil { // a later lock beside keys needs expires
+	// A later lock beside keys needs expires. DrawUsers may give keys to ada and bob.
+	mayHaveKeys := a["authorized_keys"] != nil || name == "ada" || name == "bob"
+	if a["locked"] != nil && mayHaveKeys && a["expires"] == nil {
 		a["expires"] = "never"
 	}
 	return a
