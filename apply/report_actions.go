@@ -45,8 +45,8 @@ func (all unitActions) explain(unit, reason string) { all.of(unit).reason = reas
 // isClean is true if nothing in the run has failed or was undone.
 func (all unitActions) addTo(list []UnitReport, isClean bool, secrets *scrolls.Secrets) []UnitReport {
 	unplanned := " in an attempt that failed, or in an undo"
-	if isClean { // the plan could not know the unit, as when a package of the same run brings it
-		unplanned = " along with another unit"
+	if isClean { // as when a package of the same run brings the unit
+		unplanned = "; the plan could not know this unit"
 	}
 	for _, unit := range slices.Sorted(maps.Keys(all)) {
 		a := all[unit]

@@ -54,9 +54,11 @@ func (r *Report) writeLeaves(out *plan.Printer, b *strings.Builder) {
 		}
 	}
 	for _, leaf := range r.Leaves {
-		if leaf.hasActivity() {
+		switch {
+		case leaf.Outcome == Settled && len(leaf.Failures) == 0 && leaf.summary() == "": // the cleanup had all of the leaf's work, and has failed
+		case leaf.hasActivity():
 			leaf.writeText(out, b, width)
-		} else if leaf.Unchanged > 0 && leaf.Outcome == Settled && leaf.Leaf != plan.WaveLeaf {
+		case leaf.Unchanged > 0 && leaf.Outcome == Settled && leaf.Leaf != plan.WaveLeaf:
 			leaves, glyphs = leaves+1, glyphs+leaf.Unchanged
 		}
 	}
