@@ -23,31 +23,20 @@ var (
 
 // withNormalizedInput wraps a decoding function, so that normalize checks and rewrites its input first.
 func withNormalizedInput(fn function.Function, normalize func(text string) (string, error)) function.Function {
-	normalizeArgs := func(args []cty.Value) ([]cty.Value, error) {
-		if !args[0].IsKnown() {
-			return args, nil
-		}
-		text, err := normalize(trimBOM(args[0].AsString()))
-		if err != nil {
-			return nil, function.NewArgError(0, err)
-		}
-		return []cty.Value{cty.StringVal(text)}, nil
-	}
 	return function.New(&function.Spec{
 		Params: fn.Params(),
 		Type: func(args []cty.Value) (cty.Type, error) {
-			args, err := normalizeArgs(args)
-			if err != nil {
-				return cty.NilType, err
+			if args[0].IsKnown() { // finding the exact type would cost as much as decoding
+				return cty.DynamicPseudoType, nil
 			}
 			return fn.ReturnTypeForValues(args)
 		},
 		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
-			args, err := normalizeArgs(args)
+			text, err := normalize(trimBOM(args[0].AsString()))
 			if err != nil {
-				return cty.NilVal, err
+				return cty.NilVal, function.NewArgError(0, err)
 			}
-			return fn.Call(args)
+			return fn.Call([]cty.Value{cty.StringVal(text)})
 		},
 	})
 }
