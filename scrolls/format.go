@@ -26,11 +26,19 @@ func Format(src []byte, name string) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("format %s: %w", name, err)
 	}
-	file, diags := parseFile(src, name)
-	if diags.HasErrors() {
-		return nil, &Diagnostics{All: diags, Files: map[string]*hcl.File{name: file}}
+	var formatted []byte
+	err = ReadWithinLimits("scroll", name, func() error {
+		file, diags := parseFile(src, name)
+		if diags.HasErrors() {
+			return &Diagnostics{All: diags, Files: map[string]*hcl.File{name: file}}
+		}
+		formatted = hclwrite.Format(src)
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
-	return hclwrite.Format(src), nil
+	return formatted, nil
 }
 
 // FormatFile returns a file's current and formatted contents. An encrypted file is returned unchanged.

@@ -154,12 +154,13 @@ func ReadInventory(path string, checkAddress func(string) error) (*Inventory, er
 	if err != nil {
 		return nil, err
 	}
-	file, diags := parseFile(src, path)
 	l := newLoader(Options{})
-	r := &inventoryReader{log: l.log, exprs: l.exprs, inv: &Inventory{Path: path, file: file}, checkAddress: checkAddress}
-	l.files.byName[path], l.log.diags = file, diags
+	r := &inventoryReader{log: l.log, exprs: l.exprs, inv: &Inventory{Path: path}, checkAddress: checkAddress}
 	l.files.digest.add("source", "", src)
+	l.budget.setInput("inventory", path)
 	loaded, err := l.run(func() error {
+		file, diags := parseFile(src, path)
+		r.inv.file, l.files.byName[path], l.log.diags = file, file, diags
 		if body, ok := file.Body.(*hclsyntax.Body); ok && !diags.HasErrors() {
 			r.exprs.enterRoot(filepath.Dir(path), body)
 			r.exprs.ctx = &hcl.EvalContext{Functions: r.exprs.ctx.Functions}

@@ -3,7 +3,6 @@ package scrolls
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"runtime"
 	"sync/atomic"
@@ -13,6 +12,7 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/zclconf/go-cty/cty"
 
+	"golem/internal/phrases"
 	"golem/scrolls/funcs"
 )
 
@@ -58,15 +58,28 @@ func newBudget(o *Options, log *problemLog) *budget {
 	return &budget{log: log, limits: cmp.Or(o.limits, defaultLimits), interrupt: o.Interrupt}
 }
 
-// A loadPosition is the source position that a load is working on.
+// A loadPosition is the expression that a load is evaluating, or the input that it is parsing.
 type loadPosition struct {
-	at   hcl.Range
-	file *hcl.File
+	at    hcl.Range
+	file  *hcl.File
+	input string // like "variables prod.json"; "" for an expression
 }
 
 // setPosition records the position being evaluated, for runWithLimits. file may be nil.
 func (b *budget) setPosition(place hcl.Range, file *hcl.File) {
 	b.position.Store(&loadPosition{at: place, file: file})
+}
+
+// setInput records the input being parsed, for runWithLimits.
+func (b *budget) setInput(role, name string) {
+	b.position.Store(&loadPosition{input: role + " " + name})
+}
+
+// ReadWithinLimits calls read with the limits of a load on memory and time. A refusal names the input by role and name.
+func ReadWithinLimits(role, name string, read func() error) error {
+	b := &budget{limits: defaultLimits}
+	b.setInput(role, name)
+	return b.runWithLimits(read)
 }
 
 func cpuTimeUsed() time.Duration {
@@ -85,7 +98,8 @@ func (b *budget) runWithLimits(load func() error) error {
 	const every = 20 * time.Millisecond
 	tick := time.NewTicker(every)
 	defer tick.Stop()
-	var limit uint64 // heap limit; set at the first tick, so that short loads skip the costly ReadMemStats
+	var limit uint64       // heap limit; set at the first tick, so that short loads skip the costly ReadMemStats
+	var mappedLimit uint64 // set with limit; memory that was mapped before the load is no reason to refuse
 	var last *loadPosition
 	since := cpuTimeUsed() // processor time at which the position last changed
 	for {
@@ -97,17 +111,19 @@ func (b *budget) runWithLimits(load func() error) error {
 		case <-tick.C:
 		}
 		if limit == 0 {
-			limit = heapSize() + b.limits.memory
+			limit, mappedLimit = heapSize()+b.limits.memory, max(maxMappedMemory(), mappedMemory())
 		}
 		now := b.position.Load()
 		if now != last || b.isHashing.Load() {
 			last, since = now, cpuTimeUsed()
 		}
 		switch {
+		case mappedMemory() > mappedLimit:
+			return now.limitError(fmt.Sprintf("more than %d MiB of memory, which is 2/3 of ulimit -d", maxMappedMemory()>>20), "use a smaller one, or raise ulimit -d")
 		case heapSize() > limit && liveHeapSize() > limit:
-			return now.limitError(fmt.Sprintf("more than %d MiB of memory", b.limits.memory>>20))
+			return now.limitError(fmt.Sprintf("more than %d MiB of memory", b.limits.memory>>20), "use a smaller one")
 		case cpuTimeUsed()-since > b.limits.cpuTime:
-			return now.limitError(fmt.Sprintf("more than %s", b.limits.cpuTime))
+			return now.limitError(fmt.Sprintf("more than %s", b.limits.cpuTime), "use a smaller one")
 		}
 	}
 }
@@ -124,14 +140,17 @@ func liveHeapSize() uint64 {
 	return heapSize()
 }
 
-// limitError returns the error for a limit that was exceeded at this position. m may be nil.
-func (m *loadPosition) limitError(amount string) error {
-	if m == nil {
-		return errors.New("load the scroll: it takes " + amount)
+// limitError returns the error for a limit that was exceeded at this position. next is the step for the user. m may be nil.
+func (m *loadPosition) limitError(amount, next string) error {
+	switch {
+	case m == nil:
+		return phrases.WithHint("load the scroll: it takes "+amount, next)
+	case m.input != "":
+		return phrases.WithHint("read "+m.input+": it takes "+amount, next)
 	}
 	d := &hcl.Diagnostic{
 		Severity: hcl.DiagError, Summary: "Expression takes too much time or memory", Subject: &m.at,
-		Detail: fmt.Sprintf("Computing this takes %s. Look for nested loops, and for values that double.", amount),
+		Detail: fmt.Sprintf("Computing this takes %s. Look for nested loops, and for values that double. If an input is that large, %s.", amount, next),
 	}
 	all := &Diagnostics{All: hcl.Diagnostics{d}, Files: map[string]*hcl.File{}}
 	if m.file != nil {

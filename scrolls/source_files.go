@@ -146,8 +146,10 @@ func (s *sourceFiles) parseFiles(files []string, shown string) ([]*hclsyntax.Bod
 		src   []byte
 		err   error
 	}
-	if len(files) > 0 {
-		s.budget.setPosition(hcl.Range{Filename: files[0], Start: hcl.InitialPos, End: hcl.InitialPos}, s.byName[files[0]])
+	if len(files) == 1 {
+		s.budget.setInput("scroll", files[0])
+	} else if len(files) > 1 {
+		s.budget.setInput("scroll directory", filepath.Dir(files[0]))
 	}
 	results := make([]result, len(files))
 	var wait sync.WaitGroup

@@ -90,6 +90,7 @@ func ParseVariableFile(name string, src []byte) (*VariableFile, error) {
 // parseVarFile returns the assignments of a variable file in source order, or none after a syntax error. If the file may
 // have secrets, no error shows its text.
 func (r *variableReader) parseVarFile(name string, raw []byte, mayHaveSecrets bool) ([]*hcl.Attribute, error) {
+	r.files.budget.setInput("variables", name)
 	src, isJSON, err := decodeVarFile(name, raw)
 	if err != nil {
 		return nil, err

@@ -39,6 +39,9 @@ var pastLimits = map[string]pastLimit{
 	"a file of variables":            {`huge v.hcl; plan --var-file v.hcl site.hcl`, "v.hcl"},
 	"a pipe for `--var-file`":        {`yes | plan --var-file - site.hcl`, "variables -"},
 	"an inventory":                   {`huge hosts.ini; golem --inventory hosts.ini hosts`, "hosts.ini"},
+	"that memory, as a share of `ulimit -d`": {
+		`yes -- '- 1' | head -c 24000000 >a; content 'yamldecode(file("a"))'; plan site.hcl`, `yamldecode(file("a"))`,
+	},
 	"a value": {
 		`repeat 100000 0123456789 >a; echo 'locals { a = [for a in [file("a")] : [for i in range(70) : a]] }' >>site.hcl; plan site.hcl`, "site.hcl",
 	},
@@ -103,6 +106,22 @@ func TestEachInputPastItsLimitIsRefusedAsTheReferenceSays(t *testing.T) {
 				t.Errorf("%s does not declare %s", declared.file, declared.declaration)
 			}
 		})
+	}
+}
+
+func TestInputThatOutgrowsTheMemoryCapIsRefusedByName(t *testing.T) {
+	t.Parallel()
+	const longList = `echo "v = [$(repeat 1400000 1,)]" >v.hcl; `
+	for name, past := range map[string]pastLimit{
+		"JSON":              {`echo "[$(repeat 12000000 1,)1]" >a; content 'jsondecode(file("a"))'; plan site.hcl`, "jsondecode"},
+		"CSV":               {`yes | head -c 24000000 >a; content 'csvdecode(file("a"))'; plan site.hcl`, "csvdecode"},
+		"variables in JSON": {`echo "{\"v\": [$(repeat 2900000 1,)1]}" >v.json; plan --var-file v.json site.hcl`, "variables v.json"},
+		"variables in HCL":  {longList + `plan --var-file v.hcl site.hcl`, "variables v.hcl"},
+		"a scroll":          {longList + `plan v.hcl`, "scroll v.hcl"},
+		"fmt":               {longList + `golem fmt v.hcl`, "scroll v.hcl"},
+		"an inventory":      {longList + `golem --inventory v.hcl hosts`, "inventory v.hcl"},
+	} {
+		t.Run(name, func(t *testing.T) { past.wantRefusal(t, "682 MiB") })
 	}
 }
 
