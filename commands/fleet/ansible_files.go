@@ -12,8 +12,10 @@ import (
 
 	"github.com/bmatcuk/doublestar/v4"
 
+	"golem/internal/bounded"
 	"golem/internal/lists"
 	"golem/internal/pattern"
+	"golem/internal/phrases"
 	"golem/reconcilers/host"
 	"golem/scrolls"
 )
@@ -70,21 +72,36 @@ func hasAnsibleConfig() bool {
 	return err == nil || os.Getenv("ANSIBLE_CONFIG") != ""
 }
 
-// readSpellings gives an inventory the text of its files: its own, and group_vars and host_vars beside it and in the
-// current directory. It skips a file that it may not read, since ansible-inventory has then not used that file either.
-func readSpellings(inv *scrolls.Inventory) error {
+// variableFile matches the paths from which Ansible reads variables: a file that has the name of a group or a host, or a YAML
+// or JSON file in a directory of that name.
+var variableFile = pattern.Of(`(^|/)(group|host)_vars/([^/]+|.+/[^/.]+|.+\.(ya?ml|json))$`)
+
+// listAnsibleFiles returns the files of an inventory: its own, and group_vars and host_vars beside it and in the current
+// directory. It refuses a file of variables that is too large.
+func listAnsibleFiles(path string) ([]string, error) {
 	const variables = "{group,host}_vars/**/[!.]*"
-	files := []string{inv.Path}
-	for _, place := range [][2]string{{inv.Path, "**/[!.]*"}, {filepath.Dir(inv.Path), variables}, {".", variables}} {
+	files := []string{path}
+	for _, place := range [][2]string{{path, "**/[!.]*"}, {filepath.Dir(path), variables}, {".", variables}} {
 		names, err := doublestar.Glob(os.DirFS(place[0]), place[1], doublestar.WithFilesOnly())
 		if err != nil {
-			return fmt.Errorf("list the files of inventory %s: %w", inv.Path, err)
+			return nil, fmt.Errorf("list the files of inventory %s: %w", path, err)
 		}
 		for _, name := range names {
-			files = append(files, filepath.Join(place[0], name))
+			file := filepath.Join(place[0], name)
+			if info, err := os.Stat(file); err == nil && info.Size() > scrolls.MaxSourceFile && variableFile().MatchString(name) {
+				return nil, phrases.WrapWithHint(fmt.Errorf("read variables %s: %w", file, bounded.TooLargeError(scrolls.MaxSourceFile)),
+					"move large data out of the inventory, into a file that a glyph names as its source")
+			}
+			files = append(files, file)
 		}
 	}
-	for _, file := range lists.AppendMissing(nil, files) {
+	return lists.AppendMissing(nil, files), nil
+}
+
+// readSpellings gives an inventory the text of its files. It skips a file that it may not read, since ansible-inventory has
+// then not used that file either. A file that is too large is a program, or no file of variables.
+func readSpellings(inv *scrolls.Inventory, files []string) error {
+	for _, file := range files {
 		if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() || info.Size() > scrolls.MaxSourceFile {
 			continue
 		}

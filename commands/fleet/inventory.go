@@ -20,8 +20,13 @@ import (
 	"golem/scrolls"
 )
 
-// inventoryTimeout limits ansible-inventory, which may query a cloud API.
-const inventoryTimeout = 5 * time.Minute
+const (
+	// inventoryTimeout limits ansible-inventory, which may query a cloud API.
+	inventoryTimeout = 5 * time.Minute
+	// maxInventoryOutput limits the list that ansible-inventory prints, and its log. The list repeats a group's variables
+	// for each host.
+	maxInventoryOutput = 128 << 20
+)
 
 // ReadInventory reads an .hcl inventory directly, and any other inventory through ansible-inventory.
 func ReadInventory(ctx context.Context, path string) (*scrolls.Inventory, error) {
@@ -34,6 +39,10 @@ func ReadInventory(ctx context.Context, path string) (*scrolls.Inventory, error)
 	if err := checkAnsibleInventory(path); err != nil {
 		return nil, fmt.Errorf("read inventory %s: %w", path, err)
 	}
+	files, err := listAnsibleFiles(path)
+	if err != nil {
+		return nil, err
+	}
 	// Make Ansible fail on an unparsable file; by default it warns and lists no hosts. Ansible also needs a UTF-8 locale.
 	env := []string{"ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED=true", "ANSIBLE_NOCOLOR=true", "ANSIBLE_ASK_VAULT_PASS=false"}
 	if locale := strings.ToUpper(cmp.Or(os.Getenv("LC_ALL"), os.Getenv("LC_CTYPE"), os.Getenv("LANG"))); !strings.Contains(locale, "UTF") {
@@ -42,6 +51,7 @@ func ReadInventory(ctx context.Context, path string) (*scrolls.Inventory, error)
 	list := func(env []string) (host.Output, error) {
 		return runLocal(ctx, host.Command{
 			Argv: []string{"ansible-inventory", "--inventory=" + path, "--list"}, Env: env, OwnLocale: true, Timeout: inventoryTimeout,
+			MaxOutput: maxInventoryOutput, // also keeps the whole log, which markVaultVariables needs
 		})
 	}
 	var reading sync.WaitGroup
@@ -55,21 +65,17 @@ func ReadInventory(ctx context.Context, path string) (*scrolls.Inventory, error)
 			out, err = quiet, quietErr
 		}
 	}
-	message := lastLines(string(out.Stderr))
+	message := lastLines(string(out.Stderr[max(0, len(out.Stderr)-host.MaxClipped):]))
 	switch {
 	case err == nil && configErr != nil:
 		return nil, configErr
 	case err == nil:
-		inv, err := scrolls.AnsibleInventory(path, out.Stdout, defaults)
-		if err == nil {
-			err = readSpellings(inv)
-		}
-		if err != nil {
-			return nil, err
-		}
-		return inv, markVaultVariables(ctx, inv, string(out.Stderr), env)
+		return parseAnsibleOutput(ctx, path, out, defaults, files, env)
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
+	case errors.Is(err, host.ErrTooMuchOutput):
+		return nil, phrases.WithHint(fmt.Sprintf("read inventory %s: ansible-inventory prints more than %d MiB", path, maxInventoryOutput>>20),
+			"it repeats a group's variables for each host: move large values into a file for --var-file")
 	case errors.Is(err, exec.ErrNotFound):
 		return nil, phrases.WithHint(fmt.Sprintf("read inventory %s: it does not end in .hcl, and ansible-inventory is not installed", path),
 			"install ansible-core, or list the hosts in "+scrolls.InventoryFile)
@@ -80,6 +86,24 @@ func ReadInventory(ctx context.Context, path string) (*scrolls.Inventory, error)
 		return nil, fmt.Errorf("read inventory %s: ansible-inventory: %s", path, message)
 	}
 	return nil, fmt.Errorf("read inventory %s: %w", path, err)
+}
+
+// parseAnsibleOutput builds an inventory from the output of ansible-inventory, and from the files of listAnsibleFiles.
+func parseAnsibleOutput(ctx context.Context, path string, out host.Output, defaults map[string]string, files, env []string) (*scrolls.Inventory, error) {
+	var inv *scrolls.Inventory
+	err := scrolls.ReadWithinLimits("inventory", path, func() (err error) {
+		if inv, err = scrolls.AnsibleInventory(path, out.Stdout, defaults); err != nil {
+			return err
+		}
+		if err := readSpellings(inv, files); err != nil {
+			return err
+		}
+		return markVaultVariables(ctx, inv, string(out.Stderr), env)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return inv, nil
 }
 
 // runLocal runs a program on the local machine, without the scroll's variables or the sudo password in its environment.

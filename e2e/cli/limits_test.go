@@ -26,6 +26,7 @@ repeat() { yes "$2" | head -n "$1" | tr -d '\n'; }
 content() { printf 'file "/a" {\n content = jsonencode(%s)\n}\n' "$1" >site.hcl; }
 huge() { truncate -s 3G "$1"; }
 aliases() { echo "a0: &a0 $1"; for i in 1 2 3 4 5 6 7 8 9 10; do echo "a$i: &a$i [$(repeat 9 "*a$((i-1)),")]"; done; }
+ansible() { mkdir bin; ln -s /bin/true bin/ansible-config; printf '#!/bin/sh\n%s\n' "$1" >bin/ansible-inventory; chmod +x bin/ansible-inventory; PATH=$PWD/bin:$PATH; : >hosts.ini; }
 content 1
 `
 
@@ -39,6 +40,10 @@ var pastLimits = map[string]pastLimit{
 	"a file of variables":            {`huge v.hcl; plan --var-file v.hcl site.hcl`, "v.hcl"},
 	"a pipe for `--var-file`":        {`yes | plan --var-file - site.hcl`, "variables -"},
 	"an inventory":                   {`huge hosts.ini; golem --inventory hosts.ini hosts`, "hosts.ini"},
+	"a file in `group_vars` or `host_vars`": {
+		`ansible false; mkdir -p group_vars/all; huge group_vars/all/a.yml; golem --inventory hosts.ini hosts`, "group_vars/all/a.yml",
+	},
+	"the output of `ansible-inventory`": {`ansible 'exec yes'; golem --inventory hosts.ini hosts`, "hosts.ini"},
 	"that memory, as a share of `ulimit -d`": {
 		`yes -- '- 1' | head -c 24000000 >a; content 'yamldecode(file("a"))'; plan site.hcl`, `yamldecode(file("a"))`,
 	},
@@ -120,6 +125,9 @@ func TestInputThatOutgrowsTheMemoryCapIsRefusedByName(t *testing.T) {
 		"a scroll":          {longList + `plan v.hcl`, "scroll v.hcl"},
 		"fmt":               {longList + `golem fmt v.hcl`, "scroll v.hcl"},
 		"an inventory":      {longList + `golem --inventory v.hcl hosts`, "inventory v.hcl"},
+		"group_vars": {
+			`ansible 'echo {}'; mkdir group_vars; echo "v: [$(repeat 12000000 1,)1]" >group_vars/all; golem --inventory hosts.ini hosts`, "inventory hosts.ini",
+		},
 	} {
 		t.Run(name, func(t *testing.T) { past.wantRefusal(t, "682 MiB") })
 	}

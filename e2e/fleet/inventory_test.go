@@ -120,6 +120,19 @@ func TestAnsiblesTemplatesAreRefusedAndItsVaultsAreSensitive(t *testing.T) {
 	o.has("web1", "etc/own", "swordfish")
 }
 
+func TestAVaultInTheMiddleOfAnsiblesLongLogIsSensitive(t *testing.T) {
+	t.Parallel()
+	o := newOffice(t, "web1")
+	o.files("hosts.ini", "", "main.hcl", "variable \"password\" {}\nfile \"/etc/password\" { content = var.password }\n")
+	o.program("bin/ansible-inventory", `#!/bin/sh
+{ seq 20000; echo "Decrypt of \"b'hosts.ini'\" successful with secret"; seq 20000; } >&2
+echo '{"all": {"hosts": ["web1"]}, "_meta": {"hostvars": {"web1": {"password": "hunter22"}}}}'
+`)
+	a := o.apply(0, "web1", "--inventory", "hosts.ini")
+	saysNot(t, a.Stdout+a.Stderr, "hunter22")
+	o.has("web1", "etc/password", "hunter22")
+}
+
 // ansibleLists is what ansible-inventory prints: it leaves templates as they are.
 const ansibleLists = `#!/bin/sh
 env >../environment
