@@ -24,7 +24,7 @@ func Remembering(body Body) Body {
 	}
 	var recent RecentCalls[outcome]
 	return func(args []cty.Value) (cty.Value, error) {
-		if !slices.ContainsFunc(args, isLarge) {
+		if !slices.ContainsFunc(args, IsLarge) {
 			return body(args)
 		}
 		found := recent.result(args, func() (o outcome) {
@@ -47,26 +47,37 @@ type call[T any] struct {
 }
 
 // Result returns the result of an earlier call with the same arguments, or else calls compute. A failure is not kept.
+// Goroutines do not wait for each other's compute.
 func (r *RecentCalls[T]) Result(args []cty.Value, compute func() (T, error)) (T, error) {
+	if found, ok := r.find(args); ok {
+		return found, nil
+	}
+	fresh, err := compute()
+	if err != nil {
+		return fresh, err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.calls = slices.Insert(r.calls[:min(len(r.calls), maxRecentCalls-1)], 0, call[T]{args, fresh})
+	return fresh, nil
+}
+
+// find returns the result of an earlier call with the same arguments, and moves that call to the front.
+func (r *RecentCalls[T]) find(args []cty.Value) (result T, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	at := slices.IndexFunc(r.calls, func(c call[T]) bool { return slices.EqualFunc(c.args, args, isSameValue) })
 	if at < 0 {
-		fresh, err := compute()
-		if err != nil {
-			return fresh, err
-		}
-		at = min(len(r.calls), maxRecentCalls-1)
-		r.calls = append(r.calls[:at], call[T]{args, fresh})
+		return result, false
 	}
 	found := r.calls[at]
 	r.calls = slices.Insert(slices.Delete(r.calls, at, at+1), 0, found)
-	return found.result, nil
+	return found.result, true
 }
 
 // About returns the result of compute, which depends only on value. It remembers that result if value is a large collection.
 func (r *RecentCalls[T]) About(value cty.Value, compute func() T) T {
-	if value.Type() == cty.String || !isLarge(value) {
+	if value.Type() == cty.String || !IsLarge(value) {
 		return compute()
 	}
 	return r.result([]cty.Value{value}, compute)
@@ -80,8 +91,8 @@ func (r *RecentCalls[T]) result(args []cty.Value, compute func() T) T {
 
 // isSameValue reports whether a and b are equal, with their marks. Large collections count only if they are one in memory.
 func isSameValue(a, b cty.Value) bool {
-	if a.Type() == cty.String || !isLarge(a) {
-		return (b.Type() == cty.String || !isLarge(b)) && a.RawEquals(b)
+	if a.Type() == cty.String || !IsLarge(a) {
+		return (b.Type() == cty.String || !IsLarge(b)) && a.RawEquals(b)
 	}
 	a, marksA := a.Unmark()
 	b, marksB := b.Unmark()
@@ -105,7 +116,8 @@ func addressOf(collection cty.Value) uintptr {
 	return elements.Pointer()
 }
 
-func isLarge(value cty.Value) bool { return subtractElements(value, minLargeSize) <= 0 }
+// IsLarge reports whether a result that is computed from value is worth remembering.
+func IsLarge(value cty.Value) bool { return subtractElements(value, minLargeSize) <= 0 }
 
 // subtractElements subtracts the number of elements in value from left. It stops as soon as nothing is left.
 func subtractElements(value cty.Value, left int) int {

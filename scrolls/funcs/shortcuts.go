@@ -98,7 +98,7 @@ func (s *searcher) index(args []cty.Value) (cty.Value, bool, error) {
 // list, tuple or set, and both are wholly known.
 func (s *searcher) search(list, wanted cty.Value) (at int, marks []cty.ValueMarks, ok bool) {
 	isSearchable := isSequence(list.Type()) || list.Type().IsSetType()
-	if !isSearchable || !isLarge(list) {
+	if !isSearchable || !IsLarge(list) {
 		return -1, nil, false
 	}
 	wanted, ownMarks := wanted.UnmarkDeep()
