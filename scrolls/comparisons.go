@@ -35,13 +35,18 @@ func asComparison(node hclsyntax.Node) (c comparison, ok bool) {
 		if len(n.LHS.Variables()) == 0 || factOf(n.RHS) != "" {
 			c.subject, c.other = n.RHS, n.LHS
 		}
-		return c, true
+		return c, !isNullLiteral(c.other) // a test for null gets no verdict, so each instance would try it again
 	case *hclsyntax.FunctionCallExpr:
 		if n.Name == "contains" && len(n.Args) == 2 && !n.ExpandFinal {
 			return comparison{n.Range(), "contains", n.Args[1], n.Args[0]}, true
 		}
 	}
 	return c, false
+}
+
+func isNullLiteral(expr hclsyntax.Expression) bool {
+	literal, ok := expr.(*hclsyntax.LiteralValueExpr)
+	return ok && literal.Val.IsNull()
 }
 
 // sides holds the values of one evaluation of a comparison, without their marks.
@@ -146,8 +151,8 @@ func (e *evaluator) judgeComparisons(expr hcl.Expression, ctx *hcl.EvalContext, 
 	_ = hclsyntax.VisitAll(node, func(n hclsyntax.Node) hcl.Diagnostics {
 		if c, ok := asComparison(n); ok {
 			j.comparisons = append(j.comparisons, c)
-		} else if loop, ok := n.(*hclsyntax.ForExpr); ok {
-			j.loops = append(j.loops, loop)
+		} else if loop, ok := n.(*forLoop); ok {
+			j.loops = append(j.loops, loop.ForExpr)
 		}
 		return nil
 	})

@@ -192,7 +192,7 @@ func isAboutPublicFile(d *hcl.Diagnostic, expr hcl.Expression) bool {
 	}
 	isPublic := true
 	_ = hclsyntax.VisitAll(node, func(n hclsyntax.Node) hcl.Diagnostics {
-		loop, isLoop := n.(*hclsyntax.ForExpr)
+		loop, isLoop := n.(*forLoop)
 		// A loop over a sensitive collection has unmarked variables, so check the collection itself.
 		for ctx := d.EvalContext; isLoop && ctx != nil; ctx = ctx.Parent() {
 			collection, _ := loop.CollExpr.Value(ctx) // the loop's context is not known, so try all and ignore errors

@@ -23,6 +23,8 @@ func sitesScroll(n int, expression string) string {
   map   = tomap(local.sites)
   names = keys(local.sites)
   set   = toset(local.names)
+  list  = values(local.sites)
+  tuple = [for name in local.names : name]
   nine  = [for i in range(9) : { for name in local.names : name => i }]
 }
 file "site" {
@@ -45,6 +47,13 @@ func TestAnInstanceDoesNotPayForAWholeCollection(t *testing.T) {
 		`[merge(local.sites, { a = 1 })[each.key], sort(local.names)[0], coalesce(local.sites, {})[each.key]]`,
 		`[try(local.sites, {})[each.key], can(local.sites)]`,
 		`(true ? local.sites : {})[each.key]`,
+		`(true ? { names = local.tuple, me = each.key } : { names = [], me = "" }).names[each.value.port]`,
+		`(false ? [{ sites = {} }] : [{ sites = local.sites }])[0].sites[each.key]`,
+		`[index(local.list[*].port, each.value.port), values(local.sites).*.port[0]]`,
+		`{ for name, site in local.sites : site.port => upper(name) }[each.value.port]`,
+		`length([for site in local.sites : site if site.port != null])`,
+		`length(flatten([for sites in [local.sites, local.map] : keys(sites)]))`,
+		`templatestring("$${index(list[*].port, port)}", { list = local.list, port = each.value.port })`,
 		`[local.sites == null, local.names != [] && local.sites == local.map, keys(local.sites) == local.names]`,
 		`lookup(local.sites, each.key, null) == null`,
 		`[jsondecode(file("sites.json"))[each.key], filesha256("sites.json")]`,

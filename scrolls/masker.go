@@ -102,8 +102,8 @@ func (m masker) maskParts(expr hclsyntax.Expression) (cty.Value, bool) {
 		return m.maskObject(e)
 	case *conditional:
 		return m.maskConditional(e.ConditionalExpr)
-	case *hclsyntax.ForExpr:
-		return m.maskLoop(e)
+	case *forLoop:
+		return m.maskLoop(e.ForExpr)
 	case *hclsyntax.ScopeTraversalExpr:
 		return m.maskReference(e.Traversal)
 	case *hclsyntax.FunctionCallExpr:

@@ -8,7 +8,7 @@ import (
 	"golem/scrolls/funcs"
 )
 
-// replaceOperators puts golem's own division, modulo, equality and conditional into a parsed expression.
+// replaceOperators puts golem's own division, modulo, equality, conditional and loops into a parsed expression.
 func replaceOperators(expr hclsyntax.Expression) hclsyntax.Expression {
 	replaceAt(&expr)
 	_ = hclsyntax.VisitAll(expr, func(node hclsyntax.Node) hcl.Diagnostics {
@@ -18,8 +18,8 @@ func replaceOperators(expr hclsyntax.Expression) hclsyntax.Expression {
 	return expr
 }
 
-// replaceOperator makes a division or modulo reject a zero divisor, and replaces the equalities and conditionals among a
-// node's children. The cases cover each place where the grammar allows one of the two without parentheses.
+// replaceOperator makes a division or modulo reject a zero divisor, and replaces the equalities, conditionals and loops
+// among a node's children. The cases cover each place where the grammar allows one of the three without parentheses.
 func replaceOperator(node hclsyntax.Node) {
 	switch n := node.(type) {
 	case *hclsyntax.BinaryOpExpr:
@@ -32,14 +32,22 @@ func replaceOperator(node hclsyntax.Node) {
 	case *hclsyntax.ParenthesesExpr:
 		replaceAt(&n.Expression)
 	case *hclsyntax.IndexExpr:
-		replaceAt(&n.Key)
+		replaceAt(&n.Collection, &n.Key)
+	case *hclsyntax.RelativeTraversalExpr:
+		replaceAt(&n.Source)
+	case *hclsyntax.UnaryOpExpr:
+		replaceAt(&n.Val)
+	case *hclsyntax.TemplateJoinExpr:
+		replaceAt(&n.Tuple)
+	case *splat:
+		replaceAt(&n.Source, &n.Each)
 	case *hclsyntax.TemplateWrapExpr:
 		replaceAt(&n.Wrapped)
 	case *hclsyntax.ObjectConsKeyExpr:
 		replaceAt(&n.Wrapped)
 	case *conditional:
 		replaceAt(&n.Condition, &n.TrueResult, &n.FalseResult)
-	case *hclsyntax.ForExpr:
+	case *forLoop:
 		replaceAt(&n.CollExpr, &n.KeyExpr, &n.ValExpr, &n.CondExpr)
 	case *hclsyntax.TemplateExpr:
 		replaceEach(n.Parts)
@@ -74,6 +82,10 @@ func replaceAt(places ...*hclsyntax.Expression) {
 		switch original := (*place).(type) {
 		case *hclsyntax.ConditionalExpr:
 			*place = &conditional{ConditionalExpr: original}
+		case *hclsyntax.ForExpr:
+			*place = &forLoop{ForExpr: original}
+		case *hclsyntax.SplatExpr:
+			*place = &splat{SplatExpr: original}
 		case *hclsyntax.BinaryOpExpr:
 			if original.Op == hclsyntax.OpEqual || original.Op == hclsyntax.OpNotEqual {
 				*place = &equality{original, funcs.Remembering(original.Op.Impl.Call)}

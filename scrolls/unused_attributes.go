@@ -144,7 +144,7 @@ func literalKeys(expr hcl.Expression, path []string) (all []hcl.Range) {
 		return literalKeys(e.Expression, path)
 	case *conditional:
 		return append(literalKeys(e.TrueResult, path), literalKeys(e.FalseResult, path)...)
-	case *hclsyntax.ForExpr:
+	case *forLoop:
 		if !e.Group {
 			return literalKeys(e.ValExpr, path[1:])
 		}

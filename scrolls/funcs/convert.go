@@ -37,11 +37,16 @@ func asCollection(value cty.Value, to cty.Type) cty.Value {
 	if fromTuple {
 		return cty.ListVal(elements).WithMarks(marks)
 	}
-	byKey := make(map[string]cty.Value, len(elements))
-	for i, key := range slices.Sorted(maps.Keys(plain.Type().AttributeTypes())) { // AsValueSlice sorts by key
-		byKey[key] = elements[i]
+	return cty.MapVal(byName(plain.Type(), elements)).WithMarks(marks)
+}
+
+// byName gives values the names of an object type's attributes. The values are in the order of AsValueSlice, which sorts by name.
+func byName(object cty.Type, values []cty.Value) map[string]cty.Value {
+	named := make(map[string]cty.Value, len(values))
+	for i, name := range slices.Sorted(maps.Keys(object.AttributeTypes())) {
+		named[name] = values[i]
 	}
-	return cty.MapVal(byKey).WithMarks(marks)
+	return named
 }
 
 // convertElements converts all elements to the given type or, if that is dynamic, to the elements' unified type.

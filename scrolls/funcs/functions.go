@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"path"
 	"strings"
+	"sync"
 	"unicode/utf8"
 
 	"github.com/hashicorp/hcl/v2/ext/tryfunc"
@@ -91,6 +92,14 @@ func Pure() map[string]function.Function {
 		// marks
 		"sensitive": markFunc(true), "nonsensitive": markFunc(false), "issensitive": isSensitiveFunc,
 	}
+}
+
+var pureFuncs = sync.OnceValue(Pure)
+
+// IsPure reports whether Pure has a function of this name.
+func IsPure(name string) bool {
+	_, ok := pureFuncs()[name]
+	return ok
 }
 
 type params = []function.Parameter

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/zclconf/go-cty/cty"
+	"github.com/zclconf/go-cty/cty/convert"
 )
 
 // A Unifier prepares the two results of one conditional, and remembers its last large ones. Goroutines may share it.
@@ -12,14 +13,66 @@ type Unifier struct{ recent RecentCalls[[2]cty.Value] }
 
 // Prepare returns a and b in a form that cty unifies quickly, to the same result.
 func (u *Unifier) Prepare(a, b cty.Value) (cty.Value, cty.Value) {
-	if max(memberCount(a.Type()), memberCount(b.Type())) < minFastConvertLen {
+	switch {
+	case !needsPreparation(a.Type(), b.Type()):
 		return a, b
+	case haveOneShape(a.Type(), b.Type()):
+		return u.prepareMembers(a, b)
 	}
 	both := u.recent.result([]cty.Value{a, b}, func() (both [2]cty.Value) {
 		both[0], both[1] = asCommonCollections(a, b)
 		return both
 	})
 	return both[0], both[1]
+}
+
+// needsPreparation reports whether cty would unify a long tuple or object with a type of another shape, at any depth.
+func needsPreparation(a, b cty.Type) bool {
+	switch {
+	case !haveOneShape(a, b):
+		return max(memberCount(a), memberCount(b)) >= minFastConvertLen
+	case a.IsTupleType():
+		return !slices.EqualFunc(a.TupleElementTypes(), b.TupleElementTypes(), needNoPreparation)
+	}
+	return !maps.EqualFunc(a.AttributeTypes(), b.AttributeTypes(), needNoPreparation)
+}
+
+func needNoPreparation(a, b cty.Type) bool { return !needsPreparation(a, b) }
+
+// prepareMembers prepares each pair of members of two values that have one shape.
+func (u *Unifier) prepareMembers(a, b cty.Value) (cty.Value, cty.Value) {
+	membersA, okA := membersOf(a)
+	membersB, okB := membersOf(b)
+	if !okA || !okB {
+		return a, b
+	}
+	for i := range membersA {
+		membersA[i], membersB[i] = u.Prepare(membersA[i], membersB[i])
+	}
+	preparedA, preparedB := withMembers(a, membersA), withMembers(b, membersB)
+	common, _ := convert.UnifyUnsafe([]cty.Type{preparedA.Type(), preparedB.Type()})
+	if !haveOneShape(common, a.Type()) { // HCL reports the error, with the original types
+		return a, b
+	}
+	return preparedA, preparedB
+}
+
+// membersOf returns the members of a tuple, or those of an object by name. ok is false for a null or unknown value. It is also
+// false if a member is a marked null: cty drops that mark when it converts the object, which it may not do to a prepared one.
+func membersOf(value cty.Value) (members []cty.Value, ok bool) {
+	if value, _ = value.Unmark(); value.IsNull() || !value.IsKnown() {
+		return nil, false
+	}
+	members = value.AsValueSlice()
+	return members, !slices.ContainsFunc(members, func(member cty.Value) bool { return member.IsMarked() && member.IsNull() })
+}
+
+// withMembers returns a tuple or object like model, with other members in the order of membersOf.
+func withMembers(model cty.Value, members []cty.Value) cty.Value {
+	if model.Type().IsTupleType() {
+		return cty.TupleVal(members).WithSameMarks(model)
+	}
+	return cty.ObjectVal(byName(model.Type(), members)).WithSameMarks(model)
 }
 
 // withUnifiedArgs returns the body of the named function, with a preparation of the arguments that cty would unify slowly.
