@@ -23,7 +23,7 @@ func sshdHarms(w *port.World, t *port.Turn, g *scrolls.Glyph) []port.Harm {
 	files := port.PlannedFiles{World: w}
 	config := port.Remember(w, "sshd's files after the run", func() sshd.Config { return sshd.ReadConfig(files) })
 	var harm []port.Harm
-	for _, copied := range sshdSettingsOf(g, config, func(l sshd.Line) bool { return files.Real(l.File) == t.Resource }) {
+	for _, copied := range sshdSettingsOf(g, config, func(file string) bool { return files.Real(file) == t.Resource }) {
 		h, isLost := overriddenSettings(w, t, g, config, copied)
 		if !isLost && len(copied) > 0 {
 			h, isLost = strandedSetting(w, g, config, config[copied[0]])
@@ -37,10 +37,14 @@ func sshdHarms(w *port.World, t *port.Turn, g *scrolls.Glyph) []port.Harm {
 }
 
 // sshdSettingsOf returns, for each copy of g's text in its file, the indexes of its settings in config.
-func sshdSettingsOf(g *scrolls.Glyph, config sshd.Config, isInFile func(sshd.Line) bool) (copies [][]int) {
+func sshdSettingsOf(g *scrolls.Glyph, config sshd.Config, isItsFile func(file string) bool) (copies [][]int) {
 	var inFile []int
+	isInFile := false
 	for i, l := range config {
-		if isInFile(l) {
+		if i == 0 || l.File != config[i-1].File { // isItsFile resolves a path, which is too slow for each line
+			isInFile = isItsFile(l.File)
+		}
+		if isInFile {
 			inFile = append(inFile, i)
 		}
 	}
