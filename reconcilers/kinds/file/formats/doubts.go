@@ -138,11 +138,11 @@ func (d *lineFormat) partDoubt(s *sheet, t target, out []byte, w Wish) *Doubt {
 	if w.Member {
 		return d.memberDoubt(after, t, left, w)
 	}
+	oldValues, newValues := d.wordRows(s, t, w), d.wordRows(after, t, w)
 	for k, i := range left {
-		now := d.wordRowOf(after, after.rows[i], w)
-		was := now
+		was, now := newValues[i], newValues[i]
 		if len(left) == len(found) {
-			was = d.wordRowOf(s, s.rows[found[k]], w)
+			was = oldValues[found[k]]
 		}
 		if doubt := wordDoubt(was.splitter, was.text, now.text, w); doubt != nil {
 			return doubt
@@ -177,7 +177,7 @@ func (d *lineFormat) memberDoubt(s *sheet, t target, rows []int, w Wish) *Doubt 
 	}
 	for _, i := range rows {
 		v := d.wordRowOf(s, s.rows[i], Wish{Dialect: w.Dialect, Word: member})
-		place := find(v.split(v.text), member)
+		place := find(v.words, member)
 		if place < 0 || strings.ContainsAny(member, whiteSpace) {
 			continue
 		}

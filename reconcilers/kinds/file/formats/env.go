@@ -137,6 +137,9 @@ func readEnv(raw string) (string, bool) {
 
 // readDouble decodes the content of a double-quoted shell string. It returns false for expansions and unknown escapes.
 func readDouble(in string) (string, bool) {
+	if !strings.ContainsAny(in, "\"$`\\") {
+		return in, true
+	}
 	var out strings.Builder
 	for i := 0; i < len(in); i++ {
 		switch in[i] {

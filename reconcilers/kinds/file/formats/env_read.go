@@ -11,12 +11,12 @@ import (
 // parseEnv implements lineFormat.parse. The file may be any shell script: other commands are skipped, and assignments
 // inside a condition, loop or function are not editable. A file with only assignments, comments and blank lines need
 // not be valid shell, and can also be parsed line by line.
-func parseEnv(text []byte, t target) (*sheet, error) {
-	if t.dialect != nil && *t.dialect == pamEnv {
+func parseEnv(text []byte, o parseOptions) (*sheet, error) {
+	if o.dialect != nil && *o.dialect == pamEnv {
 		return parsePAM(text), nil
 	}
 	d := shellEnv
-	if t.dialect != nil && *t.dialect == composeEnv {
+	if o.dialect != nil && *o.dialect == composeEnv {
 		d = composeEnv
 		if s, err := parseAssignments(text, d, false); !errors.Is(err, errScript) {
 			return s, err
@@ -24,7 +24,7 @@ func parseEnv(text []byte, t target) (*sheet, error) {
 	}
 	s, err := parseShell(text)
 	if err != nil {
-		if lines, other := parseAssignments(text, d, t.peels); other == nil {
+		if lines, other := parseAssignments(text, d, o.peels); other == nil {
 			return lines, nil
 		}
 		return nil, err

@@ -51,15 +51,15 @@ func dialectOf(name string, indented bool) dialect {
 	return plainINI
 }
 
-// sniffINI returns t.dialect if that is set. Otherwise it guesses the dialect from the name of the section to edit, or
+// sniffINI returns o.dialect if that is set. Otherwise it guesses the dialect from the name of the section to edit, or
 // else from the file's first section that is typical of a program, like [mysqld].
-func sniffINI(text []byte, t target) dialect {
-	if t.dialect != nil {
-		return *t.dialect
+func sniffINI(text []byte, o parseOptions) dialect {
+	if o.dialect != nil {
+		return *o.dialect
 	}
 	empty := len(bytes.TrimSpace(text)) == 0
-	found := dialectOf(t.block, empty)
-	if (empty && t.block == "Service") || bytes.Contains(text, []byte("\nExecStart")) {
+	found := dialectOf(o.block, empty)
+	if (empty && o.block == "Service") || bytes.Contains(text, []byte("\nExecStart")) {
 		found = systemdINI
 	}
 	lines := bytes.Split(text[textStart(text):], []byte("\n"))
@@ -74,7 +74,7 @@ func sniffINI(text []byte, t target) dialect {
 		}
 		indented := i+1 < len(lines) && len(lines[i+1]) > 0 && isBlank(lines[i+1][0])
 		name := string(line[1:end])
-		if d := dialectOf(name, indented); d != plainINI && (found == plainINI || name == t.block) {
+		if d := dialectOf(name, indented); d != plainINI && (found == plainINI || name == o.block) {
 			found = d
 		}
 	}

@@ -6,13 +6,13 @@ import (
 	"strings"
 )
 
-// parseINI splits an INI text into sections and logical lines. It guesses the dialect unless t names one.
-func parseINI(text []byte, t target) (*sheet, error) {
+// parseINI splits an INI text into sections and logical lines. It guesses the dialect unless o names one.
+func parseINI(text []byte, o parseOptions) (*sheet, error) {
 	if first := skipBlank(text, textStart(text), len(text)); first < len(text) && text[first] == '<' {
 		return nil, at(text, first, "it begins as XML does, and XML is not edited")
 	}
 	s := newSheet(text)
-	s.dialect, s.indent, s.aim = sniffINI(text, t), -1, t
+	s.dialect, s.indent = sniffINI(text, o), -1
 	for from := textStart(text); from < len(text); {
 		content, end := lineEnd(text, from)
 		r := row{start: from, end: end, keyStart: skipBlank(text, from, content)}

@@ -79,9 +79,9 @@ func sameMatch(a, b string) bool {
 }
 
 // parseKeyword splits a text like sshd_config into its lines, and its Match or Host blocks.
-func parseKeyword(text []byte, t target) (*sheet, error) {
+func parseKeyword(text []byte, _ parseOptions) (*sheet, error) {
 	s := newSheet(text)
-	s.aim, s.hasKeywords = t, true
+	s.hasKeywords = true
 	for from := textStart(text); from < len(text); {
 		content, end := lineEnd(text, from)
 		r := row{start: from, end: end}
@@ -124,9 +124,9 @@ func readKeywordLine(text []byte, r *row, content int) {
 	if r.val < content && text[r.val] == '=' {
 		r.val = skipBlank(text, r.val+1, content)
 	}
-	_, n, whole := splitWords(text[r.val:content])
-	if commands()[strings.ToLower(r.key)] {
-		n, whole = content-r.val, true
+	n, whole := content-r.val, true
+	if value := text[r.val:content]; bytes.ContainsAny(value, `"'#`) && !commands()[strings.ToLower(r.key)] {
+		_, n, whole = splitWords(value)
 	}
 	r.valEnd = trimBlank(text, r.val, r.val+n)
 	r.bare = r.valEnd == r.val

@@ -111,8 +111,8 @@ func (t target) in(block string) target {
 type lineFormat struct {
 	// aim validates w's key, and converts it to a target.
 	aim func(w Wish) (target, error)
-	// parse splits a text into rows. The target helps to detect the dialect of a short text.
-	parse func(text []byte, t target) (*sheet, error)
+	// parse splits a text into rows.
+	parse func(text []byte, o parseOptions) (*sheet, error)
 	// sameBlock and sameKey report whether two section names, or two keys, are equivalent.
 	sameBlock, sameKey func(s *sheet, a, b string) bool
 	// first is true if the first occurrence of a key wins, rather than the last.
@@ -199,22 +199,55 @@ func (d *lineFormat) Holds(text []byte, w Wish) bool {
 // refusesMember reports whether w is about a list member, although the format has no lists.
 func (d *lineFormat) refusesMember(w Wish) bool { return w.Member && d.lone != "" }
 
-// read parses a text, after rejecting NUL bytes and bare carriage returns as line endings.
+// parseOptions are the fields of a target on which the rows of a text depend.
+type parseOptions struct {
+	format  *lineFormat
+	dialect *dialect
+	block   string // helps to detect the dialect of a short text
+	peels   bool
+}
+
+var sheets = memo[*sheet]{limit: minTexts}
+
+// read parses a text for an edit of t. The sheet's rows and blocks are cached, and must not be modified.
 func (d *lineFormat) read(text []byte, t target) (*sheet, error) {
+	o := parseOptions{format: d, block: t.block, peels: t.peels}
+	if t.dialect != nil {
+		o.dialect, o.block = new(*t.dialect), ""
+	}
+	cached, err := sheets.with(o, text, o.parse)
+	if err != nil {
+		return nil, err
+	}
+	s := *cached
+	s.text, s.aim = text, t
+	return &s, nil
+}
+
+// parse splits a text into rows, after rejecting NUL bytes and bare carriage returns as line endings.
+func (o parseOptions) parse(text []byte) (*sheet, error) {
 	if i := bytes.IndexByte(text, 0); i >= 0 {
 		return nil, at(text, i, "it holds a NUL byte: UTF-16 text or no text at all")
 	}
 	if err := checkEndings(text); err != nil {
 		return nil, err
 	}
-	return d.parse(text, t)
+	return o.format.parse(text, o)
 }
 
 // matches returns the indexes of the rows that set the target key, in order.
 func (d *lineFormat) matches(s *sheet, t target) []int {
 	var found []int
-	for i, r := range s.rows {
-		if r.kind == pairRow && d.sameKey(s, r.key, t.key) && d.chosen(s, r.block, t) {
+	block, isChosen := -1, false
+	for i := range s.rows {
+		r := &s.rows[i]
+		if r.kind != pairRow || !d.sameKey(s, r.key, t.key) {
+			continue
+		}
+		if r.block != block {
+			block, isChosen = r.block, d.chosen(s, r.block, t)
+		}
+		if isChosen {
 			found = append(found, i)
 		}
 	}

@@ -13,7 +13,7 @@ func foreseeTOML(out []byte, before map[string]any, w Wish, value []byte) {
 		return // parsing the whole text will report the error
 	}
 	if after, ok := withTOML(before, w.Steps, alone["v"]).(map[string]any); ok {
-		tomlTexts.remember(out, after)
+		tomlTexts.remember(nil, out, after)
 	}
 }
 

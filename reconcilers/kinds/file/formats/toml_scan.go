@@ -36,7 +36,7 @@ func tomlPath(parts []part) string {
 
 // parseTOML implements lineFormat.parse. Each statement is a row, and each header starts a section. It first validates
 // the text with the TOML library, which also rejects duplicate keys.
-func parseTOML(text []byte, _ target) (*sheet, error) {
+func parseTOML(text []byte, _ parseOptions) (*sheet, error) {
 	if _, err := readTOML(text); err != nil {
 		return nil, err
 	}

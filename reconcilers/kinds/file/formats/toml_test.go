@@ -319,7 +319,7 @@ func TestEditsOfRealTOMLFilesAreUndoneExactly(t *testing.T) {
 	edits, refused, unread := 0, 0, 0
 	for n, doc := range files {
 		path, text := doc.name, doc.text
-		s, err := parseTOML(text, target{})
+		s, err := parseTOML(text, parseOptions{})
 		if err != nil {
 			unread++
 			continue

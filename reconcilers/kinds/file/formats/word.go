@@ -84,8 +84,9 @@ func (e *wordEdit) apply(value string, w Wish) string {
 		return withLegacyWord(value, w)
 	}
 	p := splitterFor(value, w, "")
-	e.isPlaced = find(p.split(value), w.Word) >= 0
-	if value = e.drop(p, value, w.Word, w); w.Absent || e.isPlaced {
+	words := p.split(value)
+	e.isPlaced = find(words, w.Word) >= 0
+	if value = e.drop(p, value, words, w.Word, w); w.Absent || e.isPlaced {
 		return value
 	}
 	return p.with(value, w.Word, w)

@@ -142,7 +142,7 @@ func (f fallback) firstDoubt(g *Grammar, key string, w Wish) *Doubt {
 	case f.value == "":
 		doubt.Cures = []string{valueLine("…"+p.join+word) + " # with the words that are to stay"}
 	default:
-		all := edit.drop(p, f.value, word, w)
+		all := edit.drop(p, f.value, p.split(f.value), word, w)
 		if !edit.isPlaced {
 			all = p.with(all, word, w)
 		}
@@ -161,7 +161,8 @@ func (f fallback) absentDoubt(g *Grammar, key string, w Wish) *Doubt {
 	if f.value == "" {
 		return doubt
 	}
-	rest := new(wordEdit).drop(splitterFor(f.value, w, g.marksOf(key)), f.value, "", w)
+	p := splitterFor(f.value, w, g.marksOf(key))
+	rest := new(wordEdit).drop(p, f.value, p.split(f.value), "", w)
 	if rest == f.value {
 		return nil
 	}

@@ -87,21 +87,21 @@ func (d *lineFormat) placeDoubt(s *sheet, t target, out []byte, w Wish) *Doubt {
 		return nil
 	}
 	g, marks := d.grammarOf(s, w), d.grammarOf(s, w).marksOf(t.key)
-	holders := func(s *sheet) (rows []wordRow) {
-		for _, i := range d.matches(s, t) {
-			if v := d.wordRowOf(s, s.rows[i], w); find(v.split(v.text), w.Word) >= 0 {
+	holders := func(s *sheet) (rows []*wordRow) {
+		for _, v := range d.wordRows(s, t, w) {
+			if v != nil && find(v.words, w.Word) >= 0 {
 				rows = append(rows, v)
 			}
 		}
 		return rows
 	}
 	now := holders(after)
-	isSecond := len(holders(s)) == 0 && slices.ContainsFunc(now, func(v wordRow) bool { return len(v.split(v.text)) > 1 })
+	isSecond := len(holders(s)) == 0 && slices.ContainsFunc(now, func(v *wordRow) bool { return len(v.words) > 1 })
 	// ExecStart has one command, as a rule, and a written separator says the same of the other keys.
 	isArgument := isAmong(t.key, systemdCommands) && (w.Separator != "" || strings.EqualFold(t.key, "ExecStart"))
 	hasOneSeparator := marks == "\n" || (d == keyword && isAmong(t.key, g.quoted))
 	switch {
-	case isInnerWord(g, t.key, w) && !slices.ContainsFunc(now, func(v wordRow) bool { return v.isInner }):
+	case isInnerWord(g, t.key, w) && !slices.ContainsFunc(now, func(v *wordRow) bool { return v.isInner }):
 		return &Doubt{
 			Argument: "word", What: "systemd ignores a word that is outside every variable", Where: inPlaceOfWord(w),
 			Cures: []string{"member = " + hcltext.Quote(`"NAME=… `+w.Word+`"`) + " # the whole variable"},
@@ -133,13 +133,17 @@ func (d *lineFormat) twinDoubt(_ *sheet, t target, out []byte, w Wish) *Doubt {
 	}
 	g := d.grammarOf(s, w)
 	concernsAll := g == sshServer.grammar() && t.block == "" && isAmong(t.key, g.restricts)
-	for _, r := range s.rows {
+	own := d.wordRows(s, t, w)
+	for i, r := range s.rows {
 		isOwn := r.kind == pairRow && d.chosen(s, r.block, t)
 		if !d.sameKey(s, r.key, t.key) || (!isOwn && !concernsAll) {
 			continue
 		}
-		v := d.wordRowOf(s, r, w)
-		for _, other := range v.split(v.text) {
+		v := own[i]
+		if !isOwn {
+			v = new(d.wordRowOf(s, r, w))
+		}
+		for _, other := range v.words {
 			if !w.Drops(other.word) && !g.isTwin(t.key, other.word, w.Word) {
 				continue
 			}

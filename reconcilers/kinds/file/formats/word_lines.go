@@ -23,7 +23,8 @@ type lineWordsMark struct {
 // A wordRow is a row's value, prepared for an edit of its words.
 type wordRow struct {
 	splitter
-	text string
+	text  string
+	words []span // of text
 	// isDecoded is true if text is the value as its program reads it. Otherwise the raw value is open, text and close.
 	isDecoded   bool
 	open, close string
@@ -31,10 +32,44 @@ type wordRow struct {
 	isInner     bool   // text is the value of one variable in the row
 }
 
+// A listSyntax is what a grammar says about the words of one key.
+type listSyntax struct {
+	*Grammar
+	key               string
+	separators, signs string
+}
+
+func (g *Grammar) listSyntaxOf(key string) listSyntax {
+	return listSyntax{g, key, g.marksOf(key), g.signsOf(key)}
+}
+
+var keyWords = memo[[]*wordRow]{limit: minTexts}
+
+// wordRows prepares the values of all rows that set the target key. The result has the indexes of s.rows, and nil for any
+// other row. It is cached, and must not be modified.
+func (d *lineFormat) wordRows(s *sheet, t target, w Wish) []*wordRow {
+	rows, _ := keyWords.with([]any{d, s.dialect, t, w}, s.text, func([]byte) ([]*wordRow, error) { // this function cannot fail
+		rows := make([]*wordRow, len(s.rows))
+		syntax := d.grammarOf(s, w).listSyntaxOf(t.key)
+		for _, i := range d.matches(s, t) {
+			if key := s.rows[i].key; key != syntax.key {
+				syntax = syntax.listSyntaxOf(key)
+			}
+			rows[i] = new(d.wordRowBy(syntax, s, s.rows[i], w))
+		}
+		return rows, nil
+	})
+	return rows
+}
+
 // wordRowOf prepares the value of row r.
 func (d *lineFormat) wordRowOf(s *sheet, r row, w Wish) wordRow {
-	g, raw := d.grammarOf(s, w), s.raw(r)
-	known := g.marksOf(r.key)
+	return d.wordRowBy(d.grammarOf(s, w).listSyntaxOf(r.key), s, r, w)
+}
+
+// wordRowBy is wordRowOf for a caller that knows the syntax of the row's key.
+func (d *lineFormat) wordRowBy(syntax listSyntax, s *sheet, r row, w Wish) wordRow {
+	g, known, raw := syntax.Grammar, syntax.separators, s.raw(r)
 	var v wordRow
 	if v.text, v.isDecoded = d.decode(s, raw); !v.isDecoded {
 		v.text = raw
@@ -44,7 +79,7 @@ func (d *lineFormat) wordRowOf(s *sheet, r row, w Wish) wordRow {
 			v.open, v.text, v.close = raw[:1], raw[1:len(raw)-1], raw[:1]
 		}
 	}
-	if v.text != "" && has(g.signsOf(r.key), v.text[0]) {
+	if v.text != "" && has(syntax.signs, v.text[0]) {
 		v.sign, v.isDecoded = v.text[:1], false
 		v.open, v.text = v.open+v.sign, v.text[1:]
 	}
@@ -60,8 +95,9 @@ func (d *lineFormat) wordRowOf(s *sheet, r row, w Wish) wordRow {
 		v.isDecoded, v.join = false, ending(s.text, r.start)+string(s.text[r.start:r.keyStart])+spaces(r.val-r.keyStart)
 	}
 	if isInnerWord(g, r.key, w) {
-		return v.inner(raw, w)
+		v = v.inner(raw, w)
 	}
+	v.words = v.split(v.text)
 	return v
 }
 
@@ -116,12 +152,12 @@ func (v wordRow) raw(d *lineFormat, s *sheet, r row, text string) (string, error
 
 // rowsFor returns the rows in which w's word counts. A word that must be absent counts in every row of the key.
 func (f lineWords) rowsFor(s *sheet, t target, w Wish) []int {
-	rows := f.d.matches(s, t)
+	rows, values := f.d.matches(s, t), f.d.wordRows(s, t, w)
 	if !w.Absent {
 		rows = f.d.effective(s, t, w, rows)
 	}
 	// A list with systemd's "~" means the opposite, so a word belongs into a list of its own kind.
-	isOpposite := func(i int) bool { return (f.d.wordRowOf(s, s.rows[i], w).sign == "~") != (w.sign == "~") }
+	isOpposite := func(i int) bool { return (values[i].sign == "~") != (w.sign == "~") }
 	if alike := slices.DeleteFunc(slices.Clone(rows), isOpposite); w.sign == "~" || (!w.Absent && len(alike) > 0) {
 		rows = alike
 	}
@@ -136,9 +172,9 @@ func (f lineWords) rowsFor(s *sheet, t target, w Wish) []int {
 
 // look reports whether the key has w's word, and whether it has a word that w drops.
 func (f lineWords) look(s *sheet, t target, w Wish) (hasWord, hasDropped bool) {
+	values := f.d.wordRows(s, t, w)
 	for _, i := range f.rowsFor(s, t, w) {
-		v := f.d.wordRowOf(s, s.rows[i], w)
-		words := v.split(v.text)
+		words := values[i].words
 		hasWord = hasWord || find(words, w.Word) >= 0
 		hasDropped = hasDropped || slices.ContainsFunc(words, func(s span) bool { return w.Drops(s.word) })
 	}
@@ -152,9 +188,9 @@ func (f lineWords) holds(s *sheet, t target, w Wish) bool {
 
 // checkRows returns an error if golem cannot be sure of the words in a row of the key.
 func (f lineWords) checkRows(s *sheet, t target, w Wish) error {
-	for _, i := range f.d.matches(s, t) {
-		if r := s.rows[i]; f.d.wordRowOf(s, r, w).sign == "-" {
-			return at(s.text, r.val, "this list names what ssh leaves out of its default; declare the whole value")
+	for i, v := range f.d.wordRows(s, t, w) {
+		if v != nil && v.sign == "-" {
+			return at(s.text, s.rows[i].val, "this list names what ssh leaves out of its default; declare the whole value")
 		}
 	}
 	return f.d.checkUnambiguous(s, t)
@@ -201,10 +237,11 @@ func (f lineWords) Put(text []byte, w Wish) ([]byte, json.RawMessage, error) {
 // hasWords reports whether the program reads any word at w's key.
 func (f lineWords) hasWords(text []byte, w Wish) bool {
 	s, t, err := f.d.open(text, w)
-	return err == nil && slices.ContainsFunc(f.d.effective(s, t, w, f.d.matches(s, t)), func(i int) bool {
-		v := f.d.wordRowOf(s, s.rows[i], w)
-		return len(v.split(v.text)) > 0
-	})
+	if err != nil {
+		return false
+	}
+	values := f.d.wordRows(s, t, w)
+	return slices.ContainsFunc(f.d.effective(s, t, w, f.d.matches(s, t)), func(i int) bool { return len(values[i].words) > 0 })
 }
 
 // addRow adds a row for w's word.
@@ -228,21 +265,20 @@ func (f lineWords) addRow(s *sheet, t target, w Wish) ([]byte, json.RawMessage, 
 
 // change returns the ops that make the key's rows satisfy w, from the last row up.
 func (f lineWords) change(s *sheet, t target, w Wish) (lineWordsMark, error) {
-	rows := f.rowsFor(s, t, w)
+	rows, values := f.rowsFor(s, t, w), f.d.wordRows(s, t, w)
 	m := lineWordsMark{mark: mark{Did: doSet, Block: s.blocks[s.rows[rows[0]].block].name, Key: t.key, Dialect: s.dialect}}
 	hasWord, hasDropped := f.look(s, t, w)
 	m.Words.isPlaced = hasWord
-	home := f.homeOfWord(s, rows, w)
+	home := homeOfWord(values, rows, w)
 	g := f.d.grammarOf(s, w)
 	var gone []int
 	for _, i := range slices.Backward(rows) {
-		r := s.rows[i]
-		v := f.d.wordRowOf(s, r, w)
+		r, v := s.rows[i], values[i]
 		spelled, err := v.spell(f.d, s, w.Word)
 		if err != nil && !w.Absent {
 			return m, err
 		}
-		text := m.Words.drop(v.splitter, v.text, spelled, w)
+		text := m.Words.drop(v.splitter, v.text, v.words, spelled, w)
 		if !hasDropped && i == home {
 			text = v.with(text, spelled, w)
 		}
@@ -268,10 +304,9 @@ func (f lineWords) change(s *sheet, t target, w Wish) (lineWordsMark, error) {
 }
 
 // homeOfWord returns the row that gets a new word: one with the word's old neighbour, or else the last.
-func (f lineWords) homeOfWord(s *sheet, rows []int, w Wish) int {
+func homeOfWord(values []*wordRow, rows []int, w Wish) int {
 	for _, i := range rows {
-		v := f.d.wordRowOf(s, s.rows[i], w)
-		if slices.ContainsFunc(v.split(v.text), w.isNeighbour) {
+		if slices.ContainsFunc(values[i].words, w.isNeighbour) {
 			return i
 		}
 	}

@@ -203,7 +203,10 @@ func TestDroppingOneWordDoesNotSplitTheValueForEachWord(t *testing.T) {
 	w := Wish{Word: "-Xmx2g", Prefix: "-Xmx"}
 	value := strings.Repeat("-server ", 500) + "-Xmx1g"
 	got := ""
-	allocations := testing.AllocsPerRun(1, func() { got = new(wordEdit).drop(splitterFor(value, w, ""), value, w.Word, w) })
+	allocations := testing.AllocsPerRun(1, func() {
+		p := splitterFor(value, w, "")
+		got = new(wordEdit).drop(p, value, p.split(value), w.Word, w)
+	})
 	if !strings.HasSuffix(got, "-server -Xmx2g") || allocations > 5000 {
 		t.Errorf("%.0f allocations, and the value ends in %q", allocations, got[len(got)-20:])
 	}

@@ -131,25 +131,49 @@ func (p splitter) markAt(text string) int {
 // split returns the words of a value. Text in quotes or braces is a part of one word.
 func (p splitter) split(text string) (words []span) {
 	text = p.masked(text)
+	isSpecial := p.specialBytes()
 	for i := 0; i < len(text); {
 		if n := p.markAt(text[i:]); n > 0 || has(whiteSpace, text[i]) {
 			i += max(n, 1)
 			continue
 		}
 		from := i
-		for i < len(text) && p.markAt(text[i:]) == 0 {
+		for i < len(text) {
+			if !isSpecial[text[i]] {
+				i++
+				continue
+			}
+			if p.markAt(text[i:]) > 0 {
+				break
+			}
 			i += groupLength(text[i:], strings.Trim(text[from:i], groupSigns) == "" || text[i-1] == '=')
 		}
 		word := strings.TrimRight(text[from:i], whiteSpace)
 		name := strings.TrimLeft(word, groupSigns)
 		found := span{from, from + len(word), word[:len(word)-len(name)] + withoutQuotes(name)}
-		if plain, ok := readDouble(word); ok && p.hasEscapes {
-			found.word = plain
+		if p.hasEscapes {
+			if plain, ok := readDouble(word); ok {
+				found.word = plain
+			}
 		}
 		words = append(words, found)
 	}
 	return words
 }
+
+// specialBytes returns the set of bytes with which a separator or a group may begin.
+func (p splitter) specialBytes() (set [256]bool) {
+	for _, c := range []byte(whiteSpace + groupOpeners) {
+		set[c] = true
+	}
+	for _, mark := range p.marks {
+		set[mark[0]] = true
+	}
+	return set
+}
+
+// groupOpeners are the first bytes of the groups that groupLength knows.
+const groupOpeners = "`\"'{$"
 
 // groupLength returns the length of the quoted or bracketed text with which text begins, or else 1.
 func groupLength(text string, mayQuote bool) int {
@@ -260,9 +284,9 @@ type droppedWord struct {
 }
 
 // drop returns a value without the words that w drops. The wanted word takes the place of the last, unless it has a place.
-func (e *wordEdit) drop(p splitter, text, spelled string, w Wish) string {
+// words is the result of p.split(text).
+func (e *wordEdit) drop(p splitter, text string, words []span, spelled string, w Wish) string {
 	e.Separator = strings.Join(p.marks, "")
-	words := p.split(text)
 	for i := len(words) - 1; i >= 0; i-- {
 		if i >= len(words) || !w.Drops(words[i].word) {
 			continue
