@@ -74,3 +74,26 @@ func TestAnEditOfAWordSplitsEachRowBeforeAndAfterOnly(t *testing.T) {
 		t.Errorf("%d allocations for an edit, and %d to parse and split the text once", perEdit, once)
 	}
 }
+
+func TestAnEditOfYAMLDecodesOnlyThePiecesThatChange(t *testing.T) {
+	const items, edits = 500, 20
+	for name, c := range map[string]struct{ head, item, key string }{
+		"quoted names":            {"jobs:\n", "  \"j%d\":\n    'every': 1m\n", "jobs.j%d.every"},
+		"a list":                  {"jobs:\n", "  - name: j%d\n    every: 1m\n", "jobs.%d.every"},
+		"comments and CRLF":       {"---\r\n# c\r\na:\r\n  b:\r\n", "    # c\r\n    j%d:\r\n      run: a && b *.c\r\n\r\n", "a.b.j%d.every"},
+		"a list in a list's item": {"- hosts: all\n  tasks:\n", "  - name: j%d\n    run: |\n      a\n", "0.tasks.%d.every"},
+	} {
+		text := c.head + repeated(c.item, items)
+		whole, _ := allocated(func() {
+			if _, err := parseYAML([]byte(text), true); err != nil {
+				t.Fatal(err)
+			}
+		})
+		all, _ := allocated(func() {
+			applyAll(t, "yaml", text, edits, func(i int) Wish { return Wish{Steps: dotted(fmt.Sprintf(c.key, i)), Value: "5s"} })
+		})
+		if perEdit := all / edits; perEdit > whole {
+			t.Errorf("%s: %d allocations for an edit, and %d to decode the text once", name, perEdit, whole)
+		}
+	}
+}

@@ -13,7 +13,7 @@ import (
 // largeText is a YAML or TOML text that is large enough to be read in pieces.
 func largeText(format string) []byte {
 	var b strings.Builder
-	for i := 0; b.Len() < 2*minPieces; i++ {
+	for i := 0; b.Len() < 2*largeTOML; i++ {
 		if format == "yaml" {
 			fmt.Fprintf(&b, "host%d:\n  address: 10.0.0.%d # c\n  roles:\n  - web\n  - db\n\"quoted %d\": |\n  text\n\n", i, i%256, i)
 		} else {
@@ -49,7 +49,7 @@ func TestIncrementalParsingOfLargeTextsAgreesWithAFullParse(t *testing.T) {
 			var is, want any
 			if format == "yaml" {
 				is, _ = readYAML(out)
-				want, _ = wholeYAML(out)
+				want, _ = parseYAML(out, true)
 			} else {
 				is, _ = readTOML(out)
 				want, _ = parsedTOML(out)

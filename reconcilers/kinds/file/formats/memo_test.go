@@ -1,6 +1,7 @@
 package formats
 
 import (
+	"fmt"
 	"reflect"
 	"strings"
 	"testing"
@@ -65,3 +66,36 @@ func TestCachedRowsAndWordsAreThoseOfANewParse(t *testing.T) {
 		}
 	})
 }
+
+func TestCachedYAMLIsThatOfANewParse(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		start := rapid.SampledFrom([]string{"", "z: &z {a: 1}\ny: *z\n---\n", "# " + strings.Repeat("long ", yamlPieces.large) + "\n"}).Draw(t, "start")
+		text := []byte(start + strings.Join(drawBlockLines(t, 2), "\n") + "\n")
+		for range 5 {
+			docs, err := parseYAML(text, true)
+			if err != nil {
+				t.Fatal(err)
+			}
+			document := rapid.IntRange(0, len(docs)-1).Draw(t, "document")
+			w := drawWish(t, docs[document])
+			w.Document = document
+			out, _, err := yamlFormat{}.Put(text, w)
+			if err != nil {
+				out = text // a refused edit must leave the cache intact, too
+			}
+			for _, text := range [][]byte{text, out} {
+				same := func(what string, got, want any) {
+					if !reflect.DeepEqual(got, want) {
+						t.Fatalf("%s of %q after %s\ncached: %v\nparsed: %v", what, text, wishText(w), got, want)
+					}
+				}
+				same("the positions", results(openYAML(text, document)), results(scanYAML(text, document)))
+				same("the values", results(readYAML(text)), results(parseYAML(text, true)))
+				same("the values without aliases", results(unsharedYAML(text)), results(parseYAML(text, false)))
+			}
+			text = out
+		}
+	})
+}
+
+func results[T any](value T, err error) []any { return []any{value, fmt.Sprint(err)} }

@@ -5,7 +5,7 @@ import "maps"
 // foreseeTOML saves parsing a large text again after an edit has replaced one value. It parses only the new value, puts
 // it into a copy of the old decoded document, and caches the result for the edited text.
 func foreseeTOML(out []byte, before map[string]any, w Wish, value []byte) {
-	if len(out) < minPieces || w.Member || w.Absent {
+	if len(out) < largeTOML || w.Member || w.Absent {
 		return
 	}
 	alone, err := parsedTOML(append([]byte("v = "), value...))

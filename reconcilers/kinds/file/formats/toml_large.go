@@ -10,6 +10,9 @@ import (
 // The TOML library compares each key with all earlier ones, which takes quadratic time. So golem builds the tables of a
 // large text itself. The library still parses the text, and decodes its values.
 
+// largeTOML is the size in bytes from which a text counts as large.
+const largeTOML = 32 << 10
+
 // A tomlOrigin says which statement made a key. It decides which later statements may add to the key.
 type tomlOrigin int
 

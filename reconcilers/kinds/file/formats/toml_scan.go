@@ -300,7 +300,7 @@ func parsedTOML(text []byte) (v map[string]any, err error) {
 			err = refuse("the TOML library cannot read it: %v", r)
 		}
 	}()
-	if text = text[textStart(text):]; len(text) >= minPieces {
+	if text = text[textStart(text):]; len(text) >= largeTOML {
 		return decodeLargeTOML(text)
 	}
 	return decodeTOML(text)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"maps"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -34,9 +35,14 @@ func sameValue(a, b any) bool {
 		return ok && slices.EqualFunc(a, b, sameValue)
 	case map[string]any:
 		b, ok := b.(map[string]any)
-		return ok && maps.EqualFunc(a, b, sameValue)
+		return ok && (isShared(a, b) || maps.EqualFunc(a, b, sameValue))
 	}
 	return a == b
+}
+
+// isShared reports whether a and b are one map, as the unchanged parts of a document before and after an edit often are.
+func isShared(a, b map[string]any) bool {
+	return reflect.ValueOf(a).Pointer() == reflect.ValueOf(b).Pointer()
 }
 
 // sameNumber compares decimal numbers exactly, however large their exponents.

@@ -24,8 +24,19 @@ type yamlDoc struct {
 	levels []yamlLevel // the existing mappings and lists that enclose the key, outermost first
 }
 
-// openYAML reads one document.
+var yamlDocs = memo[*yamlDoc]{limit: minTexts}
+
+// openYAML reads one document. Its nodes are cached, and must not be modified.
 func openYAML(text []byte, document int) (*yamlDoc, error) {
+	cached, err := yamlDocs.with(document, text, func(text []byte) (*yamlDoc, error) { return scanYAML(text, document) })
+	if err != nil {
+		return nil, err
+	}
+	return &yamlDoc{yamlReader: &yamlReader{text: text, limit: cached.limit}, from: cached.from, root: cached.root}, nil
+}
+
+// scanYAML finds the positions of the values in one document.
+func scanYAML(text []byte, document int) (*yamlDoc, error) {
 	if isWide(text) {
 		return nil, &PlaceError{Why: "it is UTF-16 or UTF-32 text; only UTF-8 can be edited"}
 	}

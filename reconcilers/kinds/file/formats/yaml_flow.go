@@ -2,6 +2,7 @@ package formats
 
 import (
 	"bytes"
+	"strings"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v4"
@@ -143,9 +144,15 @@ func yamlName(raw []byte) (string, bool) {
 	if bytes.IndexByte([]byte("\"'&!"), raw[0]) < 0 && bytes.IndexByte(raw, '\n') < 0 {
 		return string(raw), true
 	}
+	if name := withoutQuotes(string(raw)); len(name) < len(raw) && !strings.ContainsFunc(name, mayNeedDecoding) {
+		return name, true
+	}
 	var n yaml.Node
 	if yaml.Unmarshal(raw, &n) != nil || len(n.Content) != 1 || n.Content[0].Kind != yaml.ScalarNode {
 		return "", false
 	}
 	return n.Content[0].Value, true
 }
+
+// mayNeedDecoding reports whether the library may change or refuse a character between quotes.
+func mayNeedDecoding(c rune) bool { return c < ' ' || c > '~' || c == '\\' }

@@ -2,104 +2,254 @@ package formats
 
 import (
 	"bytes"
+	"errors"
+	"hash/crc32"
+	"io"
+	"maps"
+	"reflect"
+	"slices"
 	"sync"
+
+	"go.yaml.in/yaml/v4"
 )
 
-// Each edit is verified by parsing the text again. To make that fast for a large mapping, its top-level entries are
-// parsed separately, and the results for unchanged entries are reused.
+// Each edit is verified by decoding the text again. To make that fast, a large block collection is split into pieces between
+// its entries, at any depth. The library decodes each piece alone, and the values of unchanged pieces are reused.
+//
+// A boundary inside quotes or brackets leaves a piece that the library refuses. The caller then decodes the whole text.
 
-// minPieces is the size in bytes from which a text is parsed incrementally.
-const minPieces = 32 << 10
+// A yamlSplitter decodes a text piece by piece. Its methods return nil for a text that must be decoded as a whole.
+type yamlSplitter struct {
+	large int // the size in bytes from which a text or an entry is split
+	// entriesPerPiece is an average. An entry's hash decides whether a piece ends there, so an edit moves no other boundary.
+	entriesPerPiece uint32
 
-// A yamlPiece is one top-level entry with the comments after it, and its decoded value.
+	mu sync.Mutex
+	// previous and current have the pieces of the last two texts, by their bytes.
+	previous, current map[string]*yamlPiece
+}
+
+// A yamlPiece is a part of a text, and the result of decodePiece for that part.
 type yamlPiece struct {
 	text  string
-	value map[string]any
+	value any
 }
 
-// yamlKnown caches the top-level entries of the last text that piecesYAML parsed.
-var yamlKnown struct {
-	sync.Mutex
-	pieces map[string]*yamlPiece
+// maxSplitColumn limits the depth of the collections that are split, since each level costs a pass over its text.
+const maxSplitColumn = 64
+
+var yamlPieces = yamlSplitter{large: 2 << 10, entriesPerPiece: 8}
+
+// decode returns the document of a large text that is one block collection without aliases. It returns nil for any other
+// text, and for a syntax error, whose position only a full parse can report.
+func (s *yamlSplitter) decode(text []byte) any {
+	if len(text) < s.large || bytes.HasPrefix(text, []byte(bom+bom)) {
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.previous, s.current = s.current, make(map[string]*yamlPiece, len(s.current))
+	text = text[textStart(text):]
+	y := &yamlReader{text: text}
+	first := y.next(0, len(text))
+	if marker(text[first:], "---") {
+		first = y.next(first+len("---"), len(text))
+	}
+	head, body, stub := splitHead(text, first)
+	if stub == nil || !reflect.DeepEqual(s.piece(head), stub) {
+		return nil
+	}
+	return s.collection(body)
 }
 
-// crossesYAML reports whether text may have syntax that prevents parsing its entries separately: an anchor, alias, tag,
-// directive, document marker, merge key or explicit "?" key.
-func crossesYAML(text []byte) bool {
-	for i, c := range text {
-		first := i == 0 || text[i-1] == '\n'
-		switch c {
-		case '&', '*', '!':
-			startsToken := first || isSpace(text[i-1]) || has("[{,", text[i-1])
-			if startsToken && i+1 < len(text) && !isSpace(text[i+1]) {
-				return true
-			}
-		case '%', '?', '.':
-			if first {
-				return true
-			}
-		case '-':
-			if first && bytes.HasPrefix(text[i:], []byte("---")) {
-				return true
-			}
-		case '<':
-			if bytes.HasPrefix(text[i:], []byte("<<")) {
-				return true
-			}
-		}
+// splitHead splits a text before the block collection at pos. In head, a collection with the value stub takes its place, so that
+// the library can confirm what the text before pos means. body is the collection with its indentation. stub is nil if no
+// block collection begins at pos.
+func splitHead(text []byte, pos int) (head, body []byte, stub any) {
+	y := &yamlReader{text: text}
+	if pos >= len(text) || !beginsEntry(text[pos:], y.indicator(pos, len(text), '-')) {
+		return nil, nil, nil
 	}
-	return false
+	line := y.lineStart(pos)
+	if pos-line > maxSplitColumn {
+		return nil, nil, nil
+	}
+	if body = text[line:]; skipBlank(text, line, pos) < pos { // the collection follows a dash
+		body = append([]byte(spaces(pos-line)), text[pos:]...)
+	}
+	switch y.blockKind(pos, len(text)) {
+	case yamlList:
+		return slices.Concat(text[:pos], []byte("- x\n")), body, []any{"x"}
+	case yamlMap:
+		return slices.Concat(text[:pos], []byte("x: x\n")), body, map[string]any{"x": "x"}
+	}
+	return nil, nil, nil
 }
 
-// piecesYAML decodes a large single-document block mapping entry by entry. ok is false for any other text, and for
-// syntax errors, whose position only a full parse can report.
-func piecesYAML(text []byte) (docs []any, ok bool) {
-	if len(text) < minPieces || crossesYAML(text) {
-		return nil, false
+// beginsEntry takes a text from the column of a collection's entries on. It reports whether an entry begins there that means
+// the same without the entries above. An anchor, a tag or a bracket at the top of a piece could belong to the whole piece.
+func beginsEntry(text []byte, inList bool) bool {
+	if inList {
+		return text[0] == '-' && (len(text) == 1 || isSpace(text[1]))
 	}
-	yamlKnown.Lock()
-	defer yamlKnown.Unlock()
-	pieces, whole := map[string]*yamlPiece{}, map[string]any{}
-	for from := 0; from < len(text); {
-		to := nextPiece(text, from)
-		p := yamlKnown.pieces[string(text[from:to])]
-		if p == nil {
-			said, err := wholeYAML(text[from:to])
-			if err != nil || len(said) > 1 {
-				return nil, false
-			}
-			p = &yamlPiece{text: string(text[from:to])}
-			if len(said) == 1 {
-				if p.value, ok = said[0].(map[string]any); !ok || len(p.value) != 1 {
-					return nil, false
-				}
-			} else if from > 0 {
-				return nil, false // only comments may come before the first entry
-			}
-		}
-		pieces[p.text] = p
-		for name, value := range p.value {
-			if _, twice := whole[name]; twice {
-				return nil, false
-			}
-			whole[name] = value
-		}
-		from = to
-	}
-	yamlKnown.pieces = pieces
-	return []any{whole}, len(whole) > 0
+	return !has("-?:,[]{}&*!|>%\t", text[0])
 }
 
-// nextPiece returns the offset of the next top-level entry: the next unindented line that is not a comment or a
-// continuation.
-func nextPiece(text []byte, from int) int {
-	for {
-		i := bytes.IndexByte(text[from:], '\n')
-		if i < 0 || from+i+1 == len(text) {
-			return len(text)
+// collection decodes a block collection that begins in the first line of text.
+func (s *yamlSplitter) collection(text []byte) any {
+	column := len(text) - len(bytes.TrimLeft(text, " "))
+	isList := text[column] == '-'
+	var parts []any
+	from := 0 // of the entries that are not in a piece yet
+	for at := 0; at < len(text); {
+		end := entryEnd(text, at, column, isList)
+		switch {
+		case end < 0:
+			return nil
+		case end-at >= s.large:
+			if from < at {
+				parts = append(parts, s.piece(text[from:at]))
+			}
+			parts, from = append(parts, s.largeEntry(text[at:end], column)), end
+		case end == len(text) || crc32.ChecksumIEEE(text[at:end])%s.entriesPerPiece == 0:
+			parts, from = append(parts, s.piece(text[from:end])), end
 		}
-		if from += i + 1; bytes.IndexByte([]byte(" \t\r\n#-]}"), text[from]) < 0 {
-			return from
+		if len(parts) > 0 && parts[len(parts)-1] == nil {
+			return nil
+		}
+		at = end
+	}
+	if isList {
+		return joinLists(parts)
+	}
+	return joinMappings(parts)
+}
+
+// entryEnd takes the offset of an entry's first line, and returns that of the next entry, or the end of the text. It returns
+// -1 at a line that leaves the collection or the document.
+func entryEnd(text []byte, from, column int, inList bool) int {
+	for _, line := lineEnd(text, from); line < len(text); _, line = lineEnd(text, line) {
+		first := line
+		for first < len(text) && text[first] == ' ' {
+			first++
+		}
+		switch indent := first - line; {
+		case indent > column || first == len(text) || has("#\r\n", text[first]):
+		case indent < column, marker(text[line:], "---"), marker(text[line:], "..."):
+			return -1
+		case beginsEntry(text[first:], inList):
+			return line
 		}
 	}
+	return len(text)
+}
+
+// largeEntry decodes one entry, to a collection with only that entry. It splits the entry's value if that is a block collection.
+func (s *yamlSplitter) largeEntry(text []byte, column int) any {
+	y := &yamlReader{text: text}
+	sign := column // the dash or the colon
+	if _, colon, ok := y.mapKey(column, len(text)); ok && text[column] != '-' {
+		sign = colon
+	}
+	first := y.next(sign+1, len(text))
+	head, body, stub := splitHead(text, first)
+	if stub == nil {
+		return s.piece(text)
+	}
+	switch outer := s.piece(head).(type) {
+	case []any:
+		if !reflect.DeepEqual(outer, []any{stub}) {
+			break
+		}
+		if value := s.collection(body); value != nil {
+			return []any{value}
+		}
+	case map[string]any:
+		names := slices.Collect(maps.Keys(outer))
+		if len(names) != 1 || !reflect.DeepEqual(outer[names[0]], stub) {
+			break
+		}
+		if value := s.collection(body); value != nil {
+			return map[string]any{names[0]: value}
+		}
+	}
+	return nil
+}
+
+// joinLists concatenates lists. It returns nil if a part is no list.
+func joinLists(parts []any) any {
+	var all []any
+	for _, part := range parts {
+		list, ok := part.([]any)
+		if !ok {
+			return nil
+		}
+		all = append(all, list...)
+	}
+	return all
+}
+
+// joinMappings merges mappings. The last value of a name counts, as in plainYAML. It returns nil if a part is no mapping.
+func joinMappings(parts []any) any {
+	size := 0
+	for _, part := range parts {
+		mapping, ok := part.(map[string]any)
+		if !ok {
+			return nil
+		}
+		size += len(mapping)
+	}
+	all := make(map[string]any, size)
+	for _, part := range parts {
+		maps.Copy(all, part.(map[string]any))
+	}
+	return all
+}
+
+// piece is decodePiece with a cache.
+func (s *yamlSplitter) piece(text []byte) any {
+	p := s.previous[string(text)]
+	if p == nil {
+		p = &yamlPiece{string(text), decodePiece(text)}
+	}
+	s.current[p.text] = p
+	return p.value
+}
+
+// decodePiece decodes a text with the library. It returns nil unless the text is one document whose value does not depend on
+// the text around it.
+func decodePiece(text []byte) any {
+	if hasRareBreaks(text) || bytes.Contains(text, []byte("%YAML")) { // parseYAML rewrites that directive
+		return nil
+	}
+	var doc, more yaml.Node
+	d := yaml.NewDecoder(bytes.NewReader(text))
+	isOneDocument := safely(func() error { return d.Decode(&doc) }) == nil && errors.Is(safely(func() error { return d.Decode(&more) }), io.EOF)
+	if !isOneDocument || !standsAlone(&doc) {
+		return nil
+	}
+	value, err := plainYAML(&doc, new(maxNodes), nil)
+	if err != nil {
+		return nil // the full parse reports the error
+	}
+	return value
+}
+
+// hasRareBreaks reports whether the library may find the start of a line or a text where entryEnd does not: after a
+// carriage return alone, a Unicode line break or a byte order mark.
+func hasRareBreaks(text []byte) bool {
+	hasBareReturn := bytes.Count(text, []byte("\r")) != bytes.Count(text, []byte("\r\n"))
+	contains := func(char string) bool { return bytes.Contains(text, []byte(char)) }
+	return hasBareReturn || isWide(text) || slices.ContainsFunc([]string{"\u0085", "\u2028", "\u2029", bom}, contains)
+}
+
+// standsAlone reports whether a node has no alias, and no key that nameYAML names by its position.
+func standsAlone(n *yaml.Node) bool {
+	for i, child := range n.Content {
+		isComplexKey := n.Kind == yaml.MappingNode && i%2 == 0 && child.Kind != yaml.ScalarNode
+		if isComplexKey || !standsAlone(child) {
+			return false
+		}
+	}
+	return n.Kind != yaml.AliasNode
 }

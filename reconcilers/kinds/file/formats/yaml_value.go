@@ -52,25 +52,29 @@ var yamlVersion = lazyRegexp(`(?m)^(%YAML[ \t]+1\.)2\b`)
 
 // readYAML decodes the documents of a stream with the YAML library, which serves as an independent check of golem's
 // edits. The result is cached, and must not be modified.
-func readYAML(text []byte) ([]any, error) { return yamlTexts.of(text, parsedYAML) }
-
-var yamlTexts memo[[]any]
-
-func parsedYAML(text []byte) ([]any, error) {
-	if docs, ok := piecesYAML(text); ok {
-		return docs, nil
-	}
-	return wholeYAML(text)
+func readYAML(text []byte) ([]any, error) {
+	return yamlTexts.of(text, func(text []byte) ([]any, error) { return decodeYAML(text, true) })
 }
-
-func wholeYAML(text []byte) ([]any, error) { return parseYAML(text, true) }
 
 // unsharedYAML is like readYAML, but does not expand aliases.
 func unsharedYAML(text []byte) ([]any, error) {
 	if !hasAliases(text) {
 		return readYAML(text)
 	}
-	return parseYAML(text, false)
+	return unsharedTexts.of(text, func(text []byte) ([]any, error) { return decodeYAML(text, false) })
+}
+
+var (
+	yamlTexts     memo[[]any]
+	unsharedTexts = memo[[]any]{limit: minTexts}
+)
+
+// decodeYAML is like parseYAML, but decodes a text in pieces if it can.
+func decodeYAML(text []byte, follow bool) ([]any, error) {
+	if doc := yamlPieces.decode(text); doc != nil {
+		return []any{doc}, nil
+	}
+	return parseYAML(text, follow)
 }
 
 // hasAliases reports whether text may contain an alias. It is a quick test with false positives.
@@ -78,9 +82,13 @@ func hasAliases(text []byte) bool {
 	return bytes.IndexByte(text, '&') >= 0 && bytes.IndexByte(text, '*') >= 0
 }
 
+// parseYAML decodes a whole stream with the library. It expands aliases if follow is true.
 func parseYAML(text []byte, follow bool) ([]any, error) {
+	if bytes.Contains(text, []byte("%YAML")) {
+		text = yamlVersion().ReplaceAll(text, []byte("${1}1"))
+	}
 	var docs []any
-	d := yaml.NewDecoder(bytes.NewReader(yamlVersion().ReplaceAll(text, []byte("${1}1"))))
+	d := yaml.NewDecoder(bytes.NewReader(text))
 	left := maxNodes
 	for {
 		var n yaml.Node
