@@ -97,3 +97,14 @@ func TestAnEditOfYAMLDecodesOnlyThePiecesThatChange(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEditOfALargeTOMLTextAllocatesLittleForEachTable(t *testing.T) {
+	const tables, most = 30_000, 3200
+	text := repeated("[s%d]\nport = %[1]d\nname = \"s%[1]d\"\n", tables)
+	_, size := allocated(func() {
+		applyAll(t, "toml", text, 1, func(int) Wish { return Wish{Steps: dotted("s0.port"), Value: "x"} })
+	})
+	if size/tables > most {
+		t.Errorf("%d bytes for each table, want at most %d", size/tables, most)
+	}
+}

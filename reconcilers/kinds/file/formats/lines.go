@@ -76,6 +76,9 @@ func (s *sheet) raw(r row) string { return string(s.text[r.val:r.valEnd]) }
 
 // add appends a row, in the last block.
 func (s *sheet) add(r row) {
+	if len(s.rows) == cap(s.rows) { // grow once, since append would copy the rows of a long text many times
+		s.rows = slices.Grow(s.rows, bytes.Count(s.text[r.start:], []byte("\n"))+1)
+	}
 	r.block = len(s.blocks) - 1
 	s.rows = append(s.rows, r)
 }

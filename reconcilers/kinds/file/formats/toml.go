@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"maps"
-	"reflect"
 	"slices"
 )
 
@@ -151,8 +150,7 @@ func equalTOML(a, b any) bool {
 	switch a := a.(type) {
 	case map[string]any:
 		b, ok := b.(map[string]any)
-		isShared := ok && reflect.ValueOf(a).Pointer() == reflect.ValueOf(b).Pointer()
-		return isShared || (ok && maps.EqualFunc(a, b, equalTOML))
+		return ok && (isShared(a, b) || maps.EqualFunc(a, b, equalTOML))
 	case []any:
 		b, ok := b.([]any)
 		return ok && slices.EqualFunc(a, b, equalTOML)
@@ -180,14 +178,12 @@ func tomlWithout(v any, steps []Step, drop bool) any {
 	}
 	switch in := v.(type) {
 	case map[string]any:
-		rest := map[string]any{}
-		for k, x := range in {
-			if k == steps[0].text() {
-				if x = tomlWithout(x, steps[1:], drop); x == nil {
-					continue
-				}
-			}
-			rest[k] = x
+		name := steps[0].text()
+		rest := maps.Clone(in)
+		if x := tomlWithout(in[name], steps[1:], drop); x != nil {
+			rest[name] = x
+		} else {
+			delete(rest, name)
 		}
 		v = rest
 	case []any:

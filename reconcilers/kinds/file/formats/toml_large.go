@@ -27,13 +27,19 @@ const (
 // A tomlNode is a table, a list or a scalar.
 type tomlNode struct {
 	origin tomlOrigin
-	keys   map[string]*tomlNode // of a table
-	items  []*tomlNode          // of a list
+	keys   map[string]any // of a table; each value is a *tomlNode, until plain replaces it
+	items  []*tomlNode    // of a list
 	scalar any
 }
 
 func newTOMLTable(origin tomlOrigin) *tomlNode {
-	return &tomlNode{origin: origin, keys: map[string]*tomlNode{}}
+	return &tomlNode{origin: origin, keys: map[string]any{}}
+}
+
+// child returns a table's key with the given name, or nil.
+func (n *tomlNode) child(name []byte) *tomlNode {
+	child, _ := n.keys[string(name)].(*tomlNode)
+	return child
 }
 
 // A tomlBuilder builds the tree of one text.
@@ -88,7 +94,7 @@ func (b *tomlBuilder) addStatement(statement *unstable.Node) error {
 		return err
 	}
 	name, isList := string(key.Data), statement.Kind == unstable.ArrayTable
-	found := parent.keys[name]
+	found := parent.child(key.Data)
 	b.table = newTOMLTable(byHeader)
 	switch {
 	case isList && found == nil:
@@ -110,7 +116,7 @@ func (b *tomlBuilder) parentOf(table *tomlNode, statement *unstable.Node, origin
 	names := statement.Key()
 	for depth := 0; names.Next() && !names.IsLast(); depth++ {
 		key := names.Node()
-		next := table.keys[string(key.Data)]
+		next := table.child(key.Data)
 		switch {
 		case depth > maxDepth:
 			return nil, nil, b.errorAt(key.Raw, "the key has too many parts")
@@ -132,7 +138,7 @@ func (b *tomlBuilder) addPair(table *tomlNode, pair *unstable.Node) error {
 	if err != nil {
 		return err
 	}
-	if parent.keys[string(key.Data)] != nil {
+	if parent.child(key.Data) != nil {
 		return b.definedError(key)
 	}
 	parent.keys[string(key.Data)], err = b.nodeOf(pair.Value())
@@ -183,14 +189,14 @@ func (b *tomlBuilder) decodeScalars() error {
 	return err
 }
 
+// plain returns a node's decoded value. It reuses the maps of the tables, so it can be called only once.
 func (n *tomlNode) plain() any {
 	switch {
 	case n.keys != nil:
-		table := make(map[string]any, len(n.keys))
-		for name, value := range n.keys {
-			table[name] = value.plain()
+		for name, child := range n.keys {
+			n.keys[name] = child.(*tomlNode).plain()
 		}
-		return table
+		return n.keys
 	case n.items != nil:
 		list := make([]any, len(n.items))
 		for i, item := range n.items {
