@@ -109,7 +109,7 @@ func (h serverHost) compareWatches(t *testing.T, c trial, verb string) {
 		fault = "the full watch sees no death"
 	case early.code != 0: // under load, even the full watch may miss a late death
 	case full.code != 0 && c.isUnderLoad && !early.hasSettled:
-		t.Log("both watches ran in full, and the load has delayed one death past its watch")
+		t.Log("both watches ran in full, and only one of them met a death")
 	case full.code != 0:
 		fault = "the early end misses a failure"
 	case !reflect.DeepEqual(early.NotInEffect, full.NotInEffect) || !reflect.DeepEqual(early.Ports, full.Ports):
