@@ -60,7 +60,11 @@ func (m *Manager) clearStartLimit(ctx context.Context, w *port.World, id string)
 			nearLimit = append(nearLimit, u.ID)
 		}
 	}
-	return m.ResetFailed(ctx, w, nearLimit...)
+	err = m.ResetFailed(ctx, w, nearLimit...)
+	if messageContains(err, []string{"not loaded"}) { // systemd has just forgotten a stopped unit, and so its count
+		return nil
+	}
+	return err
 }
 
 // hasStartedLately reports whether a unit's latest start still counts towards its limit.
