@@ -147,3 +147,11 @@ func TestAQuotedNameIsReadAsTheLibraryReadsIt(t *testing.T) {
 		}
 	})
 }
+
+func TestAPieceWithTextAfterItsDocumentIsLeftToTheWholeParse(t *testing.T) {
+	for _, text := range []string{"a: 1\n---\nb: 2\n", "[a]\nb: 2\n", "  a: 1\nb: 2\n"} {
+		if value := decodePiece([]byte(text)); value != nil {
+			t.Errorf("%q is decoded as %v", text, value)
+		}
+	}
+}
