@@ -53,13 +53,13 @@ const takePort = `printf '[Socket]\nListenStream=127.0.0.1:7070\nListenDatagram=
 printf '[Service]\nExecStart=/bin/sleep infinity\n' >/run/systemd/system/other.service
 systemctl daemon-reload; systemctl start other.socket other.service`
 
-// A server that reads its text as root and then gives up root for good gets the warning of a lock-out.
+// A server that reads its text as root and then gives up root for good gets the warning of a lock-out. With User=, and for BIND, golem refuses.
 //
 //nolint:misspell // mosquitto is a package
 var refusals = map[string]refusal{
 	"nginx":          {listen: "server { listen 127.0.0.1:7070; }\n", onPort: fails, onText: passes},
 	"unbound":        {listen: "  interface: 127.0.0.1\n  interface: 127.0.0.1@7070\n", onPort: refuses, onText: fails},
-	"redis-server":   {listen: "port 7070\n", onPort: fails, onText: fails},
+	"redis-server":   {listen: "port 7070\n", onPort: fails, onText: refuses},
 	"openssh-server": {listen: "Port 22\nPort 7070\n", onPort: fails, onText: passes},
 	"apache2":        {listen: "Listen 127.0.0.1:7070\n", onPort: fails, onText: passes},
 	"haproxy":        {listen: "  bind 127.0.0.1:7070\n", onPort: fails, onText: passes},
@@ -70,27 +70,27 @@ var refusals = map[string]refusal{
 	"dnsmasq":        {listen: "port=7070\n", onPort: fails, onText: warns},
 	"bind9": {
 		listen: "listen-on port 7070 { 127.0.0.1; };\n", listenIn: "/etc/bind/listen.conf", data: "/etc/bind/db.new",
-		onPort: fails, onText: fails, onData: warns,
+		onPort: fails, onText: refuses, onData: refuses,
 	},
 	"exim4-daemon-light": {listen: "daemon_smtp_ports = 25 : 7070\n", onPort: fails, onText: warns},
 	"dovecot-imapd":      {listen: "service imap-login {\n  inet_listener other {\n    port = 7070\n  }\n}\n", onPort: fails, onText: passes},
 	"prometheus": {
 		listen: "ARGS=--web.listen-address=127.0.0.1:7070\n", listenIn: "/etc/default/prometheus", listenTrigger: "restart",
-		onPort: fails, onText: fails,
+		onPort: fails, onText: refuses,
 	},
 	"squid":    {listen: "http_port 127.0.0.1:7070\n", data: "/etc/squid/new.list", onPort: fails, onText: passes, onData: passes},
 	"rsyslog":  {listen: "module(load=\"imtcp\")\ninput(type=\"imtcp\" address=\"127.0.0.1\" port=\"7070\")\n", onPort: fails, onText: passes},
 	"fail2ban": {onText: passes},
 	// After such a reload, Caddy 2.6 never tells systemd that it is ready, and the reload's job lasts until golem's timeout.
-	"caddy":      {listen: ":7070 {\n\trespond other\n}\n", listenTrigger: "restart", onPort: fails, onText: fails},
+	"caddy":      {listen: ":7070 {\n\trespond other\n}\n", listenTrigger: "restart", onPort: fails, onText: refuses},
 	"lighttpd":   {listen: "$SERVER[\"socket\"] == \"127.0.0.1:7070\" {}\n", onPort: fails, onText: warns},
 	"samba":      {listen: "[global]\nsmb ports = 445 7070\n", onPort: refuses, onText: passes},
 	"memcached":  {listen: "-p 7070\n", onPort: fails, onText: warns},
 	"mosquitto":  {listen: "listener 7070 127.0.0.1\n", data: "/etc/mosquitto/new.passwd", onPort: fails, onText: fails, onData: fails},
 	"vsftpd":     {listen: "listen_port=7070\n", onPort: fails, onText: passes},
 	"supervisor": {listen: "[inet_http_server]\nport=127.0.0.1:7070\n", onPort: fails, onText: passes},
-	"pgbouncer":  {listen: "listen_port = 7070\n", data: "/etc/pgbouncer/userlist.txt", onPort: refuses, onText: fails, onData: fails},
-	"snmpd":      {listen: "agentaddress tcp:127.0.0.1:7070\n", onPort: refuses, onText: warns},
+	"pgbouncer":  {listen: "listen_port = 7070\n", data: "/etc/pgbouncer/userlist.txt", onPort: refuses, onText: refuses, onData: refuses},
+	"snmpd":      {listen: "agentaddress tcp:127.0.0.1:7070\n", onPort: refuses, onText: misses},
 	"nsd": {
 		listen: "server:\n  ip-address: 127.0.0.1\n  ip-address: 127.0.0.1@7070\n", data: "/etc/nsd/db.new",
 		onPort: fails, onText: warns, onData: fails,
