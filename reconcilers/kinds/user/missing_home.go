@@ -23,6 +23,6 @@ func warnOfMissingHome(w *port.World, m userChange) []port.Warning {
 		return nil
 	}
 	return []port.Warning{{Argument: "home", Message: fmt.Sprintf(
-		"golem creates no home for a system user. Unless a program creates %s, write this below the user: directory %s { owner = %s }",
-		host.Quoted(home), hcltext.Quote(home), hcltext.Quote(m.Resource))}}
+		"golem creates no home for a system user. Unless a program creates %s, declare that directory below the user, with owner = %s.",
+		host.Quoted(home), hcltext.Quote(m.Resource))}}
 }

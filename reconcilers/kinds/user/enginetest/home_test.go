@@ -56,7 +56,7 @@ func TestAChangeOfTheKeysAloneIsNoChangeByHand(t *testing.T) {
 }
 
 func TestThePlanWarnsOfASystemUsersHomeThatNothingCreates(t *testing.T) {
-	const cure = `directory "/srv/app" { owner = "app" }`
+	const cure = `/srv/app, declare that directory below the user, with owner = "app".`
 	for name, c := range map[string]struct {
 		scroll *scrolls.Scroll
 		warns  bool
