@@ -129,7 +129,7 @@ func TestCaddyWithJSONIsNotTested(t *testing.T) {
 
 func TestAFaultWithoutAFileNameQuotesNoSensitiveFile(t *testing.T) {
 	h := bootServer(t, "samba")
-	h.Declare(mayWait + fmt.Sprintf("file %q {\n  content = %q\n  sensitive = true\n}\n", h.file, h.text+"read only = SEKRET\n"))
+	h.Declare(mayWait + fmt.Sprintf("file %q {\n  content = %q\n  sensitive = true\n  mode = \"0644\"\n}\n", h.file, h.text+"read only = SEKRET\n"))
 	if output := h.ApplyFails(3); strings.Contains(output, "SEKRET") || !strings.Contains(output, "may hold secrets") {
 		t.Error(output)
 	}
