@@ -12,7 +12,6 @@ import (
 	"testing"
 
 	"golem/e2e/internal/harness"
-	"golem/e2e/steady"
 )
 
 // A traced is a host for runs under strace.
@@ -228,15 +227,18 @@ func (x *traced) inOrder(leaves bool) {
 	}
 }
 
-// boundedFiles is how many files golem's bounds on syncs and memory are stated for. A normal run tries fewer, with as much
-// less memory.
-var boundedFiles = steady.Pick(steady.Soak, 2000, 10_000)
+// golem's bounds on syncs and memory are stated for boundedFiles. The bound on memory cannot be scaled down to fewer files:
+// the program alone takes 35 to 47 MiB, depending on how its pages got into the kernel's cache.
+const (
+	boundedFiles  = 10_000
+	boundedMemory = 512 << 20
+)
 
 // TestSyncsAndMemoryOfManyFiles holds golem to at most 16 syncs for 10,000 files, four more than for one, and to bounded memory.
 func TestSyncsAndMemoryOfManyFiles(t *testing.T) {
 	t.Parallel()
 	x := tracer(t, boundedFiles, 0)
-	for _, run := range x.rounds(12 + 4*boundedFiles/10_000) {
+	for _, run := range x.rounds(16) {
 		if run.name != "no-op apply" { // one file shows as much
 			x.bounded(run)
 		}
@@ -271,7 +273,7 @@ func (x *traced) rounds(allowed int) []round {
 
 // bounded runs a round, tells what it took, and holds it to what it may.
 func (x *traced) bounded(run round) {
-	allowed := max(int64(boundedFiles)*(512<<20)/10_000, harness.OwnPeak())
+	allowed := max(boundedMemory, harness.OwnPeak())
 	cmd := x.trace(syncCalls, run.args...)
 	syncs := len(x.calls())
 	resident := harness.MaxRSS(cmd) // strace waits for golem, so golem's is in it
