@@ -56,7 +56,7 @@ func (c *drafter) tidyAccounts() error {
 }
 
 // tidyUser removes a user's home argument if it is the default. For a system user it declares the home as a separate
-// directory, because golem creates no home for system users.
+// directory, so that the draft has the home's owner and mode.
 func (c *drafter) tidyUser(it *item, isSystem bool) {
 	home := argumentsOf(it.attrs).home
 	if c.skips(home) {

@@ -24,7 +24,7 @@ func Argument(given string, known []string) string {
 
 // needless has the arguments of other tools whose work golem does unasked or elsewhere, in a block that has the argument beside.
 var needless = [...]struct{ others, beside, hint string }{
-	{"create_home createhome managehome", "home", "Remove it: golem creates the home of each new user, except with system = true. For that, add a directory with the user as its owner."},
+	{"create_home createhome managehome", "home", "Remove it: golem creates the home of each new user. A system user gets one only if you write home."},
 	{"remove", "home", `To delete a removed user's home, write after the user: directory "/home/NAME" with ensure = "absent" and purge = true.`},
 	{"daemon_reload", "restart_on", "Remove it: golem runs systemctl daemon-reload by itself after it changes a unit's file."},
 }

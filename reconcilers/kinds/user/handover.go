@@ -83,7 +83,7 @@ func takeOver(w *port.World, to *userState) error {
 		}
 		to.Handovers = append(to.Handovers, h)
 	}
-	skel, err := skeleton(w)
+	skel, err := skeleton(w, *to)
 	if err != nil {
 		return err
 	}
@@ -230,7 +230,7 @@ func (users) Prepare(ctx context.Context, w *port.World, t *port.Turn, m userCha
 		return err
 	}
 	recordClosed(w, t, m)
-	t.Warnings = slices.Concat(t.Warnings, warnOfOldGroups(w, m), warnOfUses(w, t, m), warnOfCronJobs(w, m), warnOfMissingHome(w, m))
+	t.Warnings = slices.Concat(t.Warnings, warnOfOldGroups(w, m), warnOfUses(w, t, m), warnOfCronJobs(w, m))
 	for _, up := range m.To.Parents {
 		if countsAsMade(w, up.Path) {
 			t.SetLedger(w, up.Path, &port.LedgerBody{Made: true, Node: up.Node})

@@ -64,8 +64,9 @@ func observedPaths(w *port.World, s userState) []string {
 	return []string{s.home(), at.Real, path.Join(at.Real, sshDir, keysName)}
 }
 
-// newHome plans the home of a new user.
-func (t *turn) newHome(home string, system bool) error {
+// newHome plans the home of a new user. was is nil unless a rollback recreates a removed user.
+func (t *turn) newHome(home string, was *removal[userState]) error {
+	system := t.args().system
 	at, err := t.w.Resolve(home, true)
 	if err != nil {
 		return &port.AttrError{Attr: "home", Summary: "Home directory cannot be created", Err: err}
@@ -89,11 +90,11 @@ func (t *turn) newHome(home string, system bool) error {
 		return err
 	case n.Type != host.Absent:
 		return attrError("home", "Home directory cannot be created", "%s is a %s", host.Quoted(home), n.Type)
-	case system:
+	case !t.getsHome(was, home, at.Real):
 		t.sayHome(home, homeNotMade)
 		return nil
 	}
-	t.to.HomeExists, t.to.MadeHome = true, at.Real
+	t.to.HomeExists, t.to.MadeHome, t.to.HasBareHome = true, at.Real, system
 	t.sayHome(home, homeMade)
 	return nil
 }
@@ -161,7 +162,7 @@ func contentsOf(w *port.World, s userState, needed func(path string) bool) (home
 	if err != nil || len(files) == 0 || files[0].Node.Type != host.Dir {
 		return homeContents{}, err
 	}
-	skel, err := skeleton(w)
+	skel, err := skeleton(w, s)
 	if err != nil {
 		return homeContents{}, err
 	}
@@ -217,9 +218,17 @@ func isForStamps(f replace.PathNode, stamps string) bool {
 	return f.Node.Type == host.File && f.Node.Size == 0 && strings.HasPrefix(f.Path, stamps+"/stamp-")
 }
 
-// skeleton returns the files of /etc/skel that a new home gets, keyed by their path below the home.
-func skeleton(w *port.World) (map[string]host.Node, error) {
-	files, err := tree(w, skelDir)
+// skeletonTree observes /etc/skel and its files, or nothing for a home that gets none of them.
+func skeletonTree(w *port.World, s userState) ([]replace.PathNode, error) {
+	if s.HasBareHome {
+		return nil, nil
+	}
+	return tree(w, skelDir)
+}
+
+// skeleton returns the files of /etc/skel that a user's new home gets, keyed by their path below the home.
+func skeleton(w *port.World, s userState) (map[string]host.Node, error) {
+	files, err := skeletonTree(w, s)
 	if err != nil {
 		return nil, err
 	}
@@ -239,7 +248,7 @@ func SkeletonFiles(w *port.World, rec *state.Record) []string {
 	if json.Unmarshal(rec.After, &left) != nil || left.MadeHome == "" {
 		return nil
 	}
-	skel, err := skeleton(w)
+	skel, err := skeleton(w, left)
 	if err != nil {
 		return nil // planning the home's creation reports this error
 	}
@@ -260,7 +269,7 @@ func homeFiles(w *port.World, s userState) ([]replace.PathNode, error) {
 	if len(s.Handovers) == 0 {
 		files = append(files, replace.PathNode{Path: s.MadeHome, Node: dirNode(homeMode(w), uid, gid)})
 	}
-	skel, err := tree(w, skelDir)
+	skel, err := skeletonTree(w, s)
 	if err != nil {
 		return nil, err
 	}
@@ -311,6 +320,7 @@ func isDir(w *port.World, p string) bool {
 type userReconciler struct{ single.Reconciler[userState] }
 
 // Keeps returns the home that golem created or will create for a user, even if the glyph has no home argument.
+// A new system user keeps none, since it gets a home only if no glyph needs that path.
 func (userReconciler) Keeps(w *port.World, resource string, g *scrolls.Glyph) []string {
 	if rec := w.Record(UserSort, resource); rec != nil {
 		var left userState

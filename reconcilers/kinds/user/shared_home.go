@@ -54,7 +54,8 @@ func replaceRemovedHome(w *port.World, v userView, g *userTarget) {
 		return
 	}
 	g.To.FoundKeys, g.To.KeysBefore = nil, nil
-	if accountArgumentsOf(v.Glyph.Attrs).system {
+	g.To.HasBareHome = accountArgumentsOf(v.Glyph.Attrs).system
+	if g.To.HasBareHome && isLeftToOthers(w, g.To.home(), at.Real) {
 		g.To.HomeExists, g.Reason = false, g.To.reasonWithHome(homeNotMade)
 		return
 	}

@@ -111,6 +111,8 @@ type bookkeeping struct {
 	// MadeSSH is true if golem created the .ssh directory.
 	MadeHome string `json:"made_home,omitempty"`
 	MadeSSH  bool   `json:"made_ssh,omitempty"`
+	// HasBareHome is true if the home in MadeHome got no files from /etc/skel, since the user is a system user.
+	HasBareHome bool `json:"bare_home,omitempty"`
 	// EarlierSharers are the users that already had this home in /etc/passwd before golem created the directory, like
 	// www-data with /var/www. They do not prevent the home's removal.
 	EarlierSharers []string `json:"earlier_sharers,omitempty"`

@@ -29,7 +29,9 @@ var UserKind = port.Kind{
 	Kind: scrolls.Kind{
 		Name: "user", Version: 1, LabelAttr: "name", Combines: true,
 		Doc: "A local user. If the user exists, golem compares and sets only what you write. A new user is created with the " +
-			"host's own tools, with a home from `/etc/skel` unless `system` is set. A new user without a password gets no " +
+			"host's own tools, with a home from `/etc/skel`. A new system user gets only a written `home`, and it is empty. " +
+			"golem leaves that home to a glyph at or beneath its path, and to a command that names the path. It creates no " +
+			"`/nonexistent` or `/var/empty`, and none in `/run`. A new user without a password gets no " +
 			"password ageing, which would end its logins by key. When you remove the glyph from the " +
 			"scroll, a user that existed before golem gets back what golem changed, group by group, unless somebody else has " +
 			"changed it since. A user that golem created is removed, with the home that golem created. If the user is in " +
@@ -43,13 +45,13 @@ var UserKind = port.Kind{
 			},
 			{
 				Name: "system", Type: cty.Bool, Sum: scrolls.FromTheStart, Default: "`false`",
-				Doc: "Creates a system user: a low number, no home, no login shell. Ignored if the user already exists.",
+				Doc: "Creates a system user: a low number, no login shell, and no home unless you write one. Ignored if the user already exists.",
 			},
 			{Name: "comment", Type: cty.String, Exposed: "/etc/passwd", Doc: "The full name, or what the account is for."},
 			{
 				Name: "home", Type: cty.String, Sum: scrolls.FromTheStart, Exposed: "/etc/passwd", Default: "`/home/NAME`; `/nonexistent` for a system user",
-				Doc: "The home directory. golem creates it together with a new user, if it does not exist and the user is no system " +
-					"user. When you change it, golem creates no directory and moves nothing but its own `authorized_keys`.",
+				Doc: "The home directory. golem creates it together with a new user, if it does not exist. " +
+					"When you change it, golem creates no directory and moves nothing but its own `authorized_keys`.",
 			},
 			{Name: "shell", Type: cty.String, Exposed: "/etc/passwd", Default: "the host's; `/usr/sbin/nologin` for a system user", Doc: "The login shell."},
 			{Name: "group", Type: cty.String, Exposed: "/etc/group", Default: "a group with the same name", Doc: "The primary group, by name or number."},

@@ -151,7 +151,7 @@ func (t *turn) create() error {
 	t.sayNew(was)
 	t.say("group %s", t.w.Host.MarkPlanned(group, gid))
 	t.say("shell %s", shell)
-	if err := t.newHome(home, args.system); err != nil {
+	if err := t.newHome(home, was); err != nil {
 		return err
 	}
 	if was == nil {

@@ -1,8 +1,11 @@
 package enginetest
 
 import (
-	"fmt"
+	"encoding/json"
+	"os"
+	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"golem/reconcilers/testkit/applytest"
@@ -55,24 +58,67 @@ func TestAChangeOfTheKeysAloneIsNoChangeByHand(t *testing.T) {
 	}
 }
 
-func TestThePlanWarnsOfASystemUsersHomeThatNothingCreates(t *testing.T) {
-	const cure = `/srv/app, declare that directory below the user, with owner = "app".`
+func TestASystemUserGetsAnEmptyHomeUnlessSomethingElseMayCreateIt(t *testing.T) {
+	command := func(attr string, value any) *scrolls.Glyph {
+		attrs := scrolls.Attrs{"name": "install", "run": []any{"true"}}
+		attrs[attr] = value
+		return applytest.Glyph("command", attrs)
+	}
 	for name, c := range map[string]struct {
-		scroll *scrolls.Scroll
-		warns  bool
+		home   string
+		other  *scrolls.Glyph
+		isMade bool
 	}{
-		"missing":  {appLeaf(systemUser("/srv/app", "")), true},
-		"declared": {appLeaf(systemUser("/srv/app", ""), applytest.Glyph("directory", scrolls.Attrs{"path": "/srv/app", "owner": "app"})), false},
-		"there":    {appLeaf(systemUser("/srv", "")), false},
-		"none":     {appLeaf(systemUser("/nonexistent", "")), false},
+		"alone":                    {"/srv/app", nil, true},
+		"beside another command":   {"/srv/app", command("creates", "/srv/other"), true},
+		"a placeholder":            {"/nonexistent", nil, false},
+		"in /run":                  {"/run/app", nil, false},
+		"a link":                   {"/srv/app", applytest.Glyph("link", scrolls.Attrs{"path": "/srv/app", "target": "/etc"}), false},
+		"with a declared file":     {"/srv/app", applytest.Glyph("file", scrolls.Attrs{"path": "/srv/app/notes", "content": "x"}), false},
+		"a command creates it":     {"/srv/app", command("creates", "/srv/app"), false},
+		"a command copies to it":   {"/srv/app", command("run", []any{"cp", "-r", "/etc/skel", "/srv/app"}), false},
 	} {
-		h := rootsUserHost(t)
-		warnings := h.MustApply(t, c.scroll).Plan.Warnings
-		if got := fmt.Sprint(warnings); (len(warnings) > 0) != c.warns || strings.Contains(got, cure) != c.warns {
-			t.Errorf("%s: the warnings are %s", name, got)
-		}
-		if again := h.MustApply(t, c.scroll).Plan.Warnings; len(again) > 0 {
-			t.Errorf("%s: a second run warns: %v", name, again)
-		}
+		t.Run(name, func(t *testing.T) {
+			glyphs := []*scrolls.Glyph{systemUser(c.home, "")}
+			if c.other != nil {
+				glyphs = append(glyphs, c.other)
+			}
+			want := "home " + c.home + " (not made)"
+			if c.isMade {
+				want = "home " + c.home + " (created)"
+			}
+			p, _, err := rootsUserHost(t).Planned(appLeaf(glyphs...), "run")
+			if err != nil {
+				t.Fatal(err)
+			}
+			if reason := p.Leaves[0].Changes()[0].Reason; !strings.Contains(reason, want) {
+				t.Errorf("the plan says %q, and not %q", reason, want)
+			}
+		})
+	}
+}
+
+func TestASystemUsersHomeIsEmptyAndGoesWithTheUser(t *testing.T) {
+	h := rootsUserHost(t)
+	found := printUsers(h, t)
+	scroll := appLeaf(applytest.Glyph("user", scrolls.Attrs{"name": "app", "uid": json.Number("606"), "system": true, "home": "/srv/app"}))
+	h.MustApply(t, scroll)
+	home := filepath.Join(h.RootDir, "srv/app")
+	if files, err := os.ReadDir(home); err != nil || len(files) > 0 {
+		t.Errorf("the home has %v: %v", files, err)
+	}
+	if info, err := os.Stat(home); err != nil || info.Sys().(*syscall.Stat_t).Uid != 606 {
+		t.Errorf("the home is not the user's: %v, %v", info, err)
+	}
+	h.MustApply(t, nil)
+	sameUsers(h, t, "after the destroy", found)
+}
+
+func TestAnApplyLeavesAHomeToTheCommandThatNamesIt(t *testing.T) {
+	h := rootsUserHost(t)
+	guarded := applytest.Glyph("command", scrolls.Attrs{"name": "install", "run": []any{"cp", "-r", "/etc/skel", "/srv/app"}, "creates": "/etc/passwd"})
+	h.MustApply(t, appLeaf(systemUser("/srv/app", ""), guarded))
+	if _, err := os.Stat(filepath.Join(h.RootDir, "srv/app")); !os.IsNotExist(err) {
+		t.Errorf("the home was created: %v", err)
 	}
 }

@@ -93,8 +93,8 @@ func drawUserScroll(t *rapid.T) *scrolls.Scroll {
 			two.Glyphs = append(two.Glyphs, g)
 		}
 	}
-	if rapid.Bool().Draw(t, "declares fay") { // a system user, whose home another glyph makes
-		const home = "/srv/fay"
+	if rapid.Bool().Draw(t, "declares fay") { // a system user, whose home only another glyph makes
+		const home = "/run/fay"
 		comment := rapid.SampledFrom([]string{"one", "two"}).Draw(t, "fay comment")
 		fay := scrolls.Attrs{"name": "fay", "uid": json.Number("604"), "system": true, "home": home, "comment": comment}
 		glyphs := []*scrolls.Glyph{applytest.Glyph("user", fay), applytest.Glyph("directory", scrolls.Attrs{"path": home})}
@@ -105,6 +105,11 @@ func drawUserScroll(t *rapid.T) *scrolls.Scroll {
 			g.Leaf = one.Path
 			one.Glyphs = append(one.Glyphs, g)
 		}
+	}
+	if rapid.Bool().Draw(t, "declares gus") { // a system user, whose home golem makes
+		g := applytest.Glyph("user", scrolls.Attrs{"name": "gus", "uid": json.Number("605"), "system": true, "home": "/srv/jobs/gus"})
+		g.Leaf = two.Path
+		two.Glyphs = append(two.Glyphs, g)
 	}
 	leaves := slices.DeleteFunc([]*scrolls.Leaf{one, two}, func(l *scrolls.Leaf) bool { return len(l.Glyphs) == 0 })
 	return applytest.ScrollOf(leaves...)
