@@ -20,6 +20,9 @@ file "` + rule + `" {
 }`
 	m.Declare(scroll)
 	saysNot(t, m.Apply().Stdout, refusal)
+	m.Sh("cp -r /var/lib/golem /tmp/journal; chown -R nobody /tmp/journal")
+	guess := m.Run("runuser", "--user", "nobody", "--", "golem", "--state", "/tmp/journal/planroom.db", "plan", "--destroy", "--name", "web")
+	harness.Says(t, guess.Stderr, "sudo may be removed")
 	harness.Says(t, m.Destroy().Stdout, "it stays: "+refusal)
 	harness.Says(t, m.Installed("sudo"), "install ok installed")
 	if m.Exists(rule) || m.Run("id", "deploy").Code == 0 {

@@ -39,10 +39,16 @@ func (t *turn) undeclare() error {
 		t.reason = "already gone"
 	case t.now.Hold && !t.record.Left.Hold:
 		t.reason = "somebody has put it on hold; left as it is"
-	case t.isNeededSudo(): // a failed removal would bring the leaf's users and their rules for sudo back
-		t.reason = "golem installed it, but it stays: " + sudoRefuses
 	default:
-		return t.remove(*found)
+		isNeeded, err := t.isNeededSudo()
+		if err != nil {
+			return err
+		}
+		if !isNeeded {
+			return t.remove(*found)
+		}
+		// A failed removal would bring the leaf's users and their rules for sudo back.
+		t.reason = "golem installed it, but it stays: " + sudoRefuses
 	}
 	return nil
 }
