@@ -321,6 +321,9 @@ func TestARollbackRestoresAFileThatTwoCommandsWrite(t *testing.T) {
 		m.Golem(0, "rollback", "--auto-approve")
 		m.Holds("/etc/staff", "anna:1\nbob:1\n")
 	}
+	m.Destroy()
+	harness.Says(t, m.Golem(0, "rollback", "--auto-approve").Stdout, "+ command:first add restores the files")
+	m.Holds("/etc/staff", "anna:1\nbob:1\n")
 }
 
 func TestANewVersionBacksUpTheLinesOfAnotherCommandInAnyFile(t *testing.T) {

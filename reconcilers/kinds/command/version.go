@@ -109,6 +109,9 @@ func describeVersionChange(v view, old *scrolls.Glyph, to *target) {
 	case to.To.way == restoring:
 		to.Effect, to.Reason, to.Irreversible = port.EffectRestore, "restores the files of "+phrase(v.Glyph)+" from the journal", nil
 		to.Destroys = ran && !skipsUndo(v.Glyph) && !skipsUndo(old)
+		if !ran && !retired { // the verb "restore" has the symbol of a removal
+			to.Verb = "add"
+		}
 	case to.To.way == rerunning && ran:
 		to.Reason = does + " on the host as it is; the old version is not undone"
 	case retired && !hasUndo(old):
