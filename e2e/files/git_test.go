@@ -16,6 +16,8 @@ func TestACheckoutMovesAndGoesWithoutWhatIsNotItsOwn(t *testing.T) {
 	m := machine.Boot(t)
 	m.Sh("useradd -m deploy")
 	found := m.Print()
+	m.Declare("apt \"git\" {}\ngit \"/srv/www/app\" {\n  source = \"/srv/repo/app.git\"\n  version = \"v1\"\n}\n")
+	harness.Says(t, m.Plan(), "+ git:/srv/www/app create a commit of /srv/repo/app.git (v1)")
 	m.Declare("apt \"git\" {}\ngit \"/srv/www/app\" {\n  source = \"/srv/repo/app.git\"\n  user   = \"deploy\"\n}\n")
 	harness.Says(t, m.Plan(), "+ git:/srv/www/app create the newest commit of /srv/repo/app.git")
 	m.Same("after the plan", found)

@@ -185,7 +185,7 @@ func (checkouts) Want(ctx context.Context, w *port.World, v single.View[Checkout
 	t.Warnings = append(t.Warnings, warnOfWriters(w, v)...)
 	isAsLeft := v.Now.is() && sameCommit(v.Now.Commit, v.Left.Commit) && v.Now.Source == source
 	t.FollowsSource = isAsLeft && v.Now.Commit != commit
-	t.Reason = difference(v.Now, to, sourceText(v.Glyph, to))
+	t.Reason = difference(v.Now, to, sourceText(v.Glyph, to), args.version)
 	t.Commits = commitRange(ctx, w, v, to)
 	if isShort(commit) {
 		t.AddNote("no branch or tag has that name, so the run looks for the commit")
@@ -250,8 +250,10 @@ func checkOwner(w *port.World, v view) error {
 }
 
 // difference describes for the plan how the current checkout differs from the planned checkout.
-func difference(now, to Checkout, source string) string {
+func difference(now, to Checkout, source, version string) string {
 	switch {
+	case to.Commit == unknown && version != "": // a tag has no newest commit
+		return "a commit of " + source
 	case to.Commit == unknown:
 		return "the newest commit of " + source
 	case !now.is():
