@@ -37,7 +37,19 @@ func hiddenLineHarms(w *port.World, t *port.Turn, g *scrolls.Glyph) []port.Harm 
 		return nil
 	}
 	return port.Remember(w, "hidden lines of "+t.Resource, func() *edit.Shadows {
-		return edit.NewShadows(t.Resource, port.PlannedFiles{World: w}.Read(t.Resource), glyphsAfterRun(w, t.Resource))
+		inRun := map[scrolls.Key]bool{}
+		for _, g := range w.Glyphs {
+			inRun[g.Key] = true
+		}
+		var own, foreign []*scrolls.Glyph
+		for _, g := range glyphsAfterRun(w, t.Resource) {
+			if inRun[g.Key] || w.ResourceOf(g.Key) != "" {
+				own = append(own, g)
+			} else {
+				foreign = append(foreign, g)
+			}
+		}
+		return edit.NewShadows(t.Resource, port.PlannedFiles{World: w}.Read(t.Resource), own, foreign)
 	}).Harms(g)
 }
 

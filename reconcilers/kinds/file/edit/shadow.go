@@ -40,16 +40,16 @@ func IsFirstWins(file string) bool { return firstWinsOf(file) != nil }
 
 // Shadows finds the declared lines of one file that an earlier line hides.
 type Shadows struct {
-	format    *firstWins
-	lines     []string
-	fields    [][]string
-	bySubject map[string][]int // indexes of lines, ascending
-	glyphs    []*scrolls.Glyph
+	format       *firstWins
+	lines        []string
+	fields       [][]string
+	bySubject    map[string][]int // indexes of lines, ascending
+	own, foreign []*scrolls.Glyph
 }
 
-// NewShadows reads the planned content of a file. glyphs are all those of that file.
-func NewShadows(file, content string, glyphs []*scrolls.Glyph) *Shadows {
-	s := &Shadows{format: firstWinsOf(file), bySubject: map[string][]int{}, glyphs: glyphs}
+// NewShadows reads the planned content of a file. own and foreign are that file's glyphs in this scroll and in the others.
+func NewShadows(file, content string, own, foreign []*scrolls.Glyph) *Shadows {
+	s := &Shadows{format: firstWinsOf(file), bySubject: map[string][]int{}, own: own, foreign: foreign}
 	if s.format == nil {
 		return s
 	}
@@ -85,6 +85,9 @@ func (s *Shadows) Harms(g *scrolls.Glyph) (doubtful []port.Harm) {
 				if h == nil || s.isMeant(g, s.lines[i]) {
 					continue
 				}
+				if s.format.allowsSeveral && slices.ContainsFunc(s.foreign, declaring(s.lines[i])) { // each cure would undo the other scroll's line
+					h.Cures, h.Where = nil, "Another scroll declares that line. Write the same in both scrolls, or remove one of the lines."
+				}
 				if h.Argument, h.Left = "path", "it has no effect: "+h.What; !h.IsDoubtful {
 					return []port.Harm{*h}
 				}
@@ -100,10 +103,16 @@ func DeclaredText(g *scrolls.Glyph) string {
 	return port.Str(g.Attrs, "line") + port.Str(g.Attrs, "content")
 }
 
-// isMeant reports whether g itself declares the line that hides one of its own, or another glyph does where the format allows that.
+// isMeant reports whether g itself declares the line that hides one of its own, or another glyph of its scroll does where the
+// format allows that.
 func (s *Shadows) isMeant(g *scrolls.Glyph, line string) bool {
-	declares := func(g *scrolls.Glyph) bool { return slices.Contains(strings.Split(DeclaredText(g), "\n"), line) }
-	return declares(g) || (s.format.allowsSeveral && slices.ContainsFunc(s.glyphs, declares))
+	declares := declaring(line)
+	return declares(g) || (s.format.allowsSeveral && slices.ContainsFunc(s.own, declares))
+}
+
+// declaring returns a function that reports whether a glyph declares a line.
+func declaring(line string) func(*scrolls.Glyph) bool {
+	return func(g *scrolls.Glyph) bool { return slices.Contains(strings.Split(DeclaredText(g), "\n"), line) }
 }
 
 // beforeLine returns the argument that puts an edit above a line that begins with some words.

@@ -33,7 +33,7 @@ func TestALineHasAHarmOnlyIfAnEarlierOneWinsWithAnotherResult(t *testing.T) {
 	} {
 		g := &scrolls.Glyph{Kind: "line", Attrs: scrolls.Attrs{"path": c.file, "line": c.line}}
 		harmIn := func(content string, glyphs ...*scrolls.Glyph) (text string) {
-			for _, h := range NewShadows(c.file, content, glyphs).Harms(g) {
+			for _, h := range NewShadows(c.file, content, glyphs, nil).Harms(g) {
 				text += fmt.Sprintf("%s; %s; doubtful: %v", h.What, h.Advice(), h.IsDoubtful)
 			}
 			return text
