@@ -1,6 +1,7 @@
 package user
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -320,27 +321,29 @@ func isDir(w *port.World, p string) bool {
 type userReconciler struct{ single.Reconciler[userState] }
 
 // Keeps returns the home that golem created or will create for a user, even if the glyph has no home argument.
-// A new system user keeps none, since it gets a home only if no glyph needs that path.
+// For a new system user it returns the home's parent, since that user gets a home only if no glyph needs the path itself.
 func (userReconciler) Keeps(w *port.World, resource string, g *scrolls.Glyph) []string {
 	if rec := w.Record(UserSort, resource); rec != nil {
 		var left userState
 		if json.Unmarshal(rec.After, &left) == nil && left.MadeHome != "" {
 			return []string{left.MadeHome}
 		}
-		return nil
 	}
 	args := userArgumentsOf(g.Attrs)
-	if _, there := w.Host.Names().Users[resource]; there || args.system {
+	if _, there := w.Host.Names().Users[resource]; there || port.Absent(g.Attrs) {
 		return nil
 	}
-	home := "/home/" + resource
-	if args.hasHome {
-		home = args.home
+	if args.system && !args.hasHome {
+		return nil
 	}
-	if at, err := w.Resolve(home, true); err == nil {
-		return []string{at.Real}
+	at, err := w.Resolve(cmp.Or(args.home, "/home/"+resource), true)
+	switch {
+	case err != nil: // newHome reports this error
+		return nil
+	case args.system:
+		return []string{path.Dir(at.Real)}
 	}
-	return nil
+	return []string{at.Real}
 }
 
 // HasMadeHome reports whether a user exists with a home that golem created, at this point of the run.

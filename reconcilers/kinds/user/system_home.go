@@ -24,8 +24,10 @@ func isLeftToOthers(w *port.World, home, realPath string) bool {
 // getsHome reports whether golem creates the missing home of a new user. was is nil unless a rollback recreates a removed user.
 func (t *turn) getsHome(was *removal[userState], home, realPath string) bool {
 	switch {
-	case !t.args().system, t.v.Left.MadeHome == realPath:
+	case !t.args().system:
 		return true
+	case t.v.Left.There: // somebody has deleted the user
+		return t.v.Left.MadeHome == realPath
 	case was != nil:
 		return was.before.MadeHome == realPath
 	case t.v.Planned != nil: // an apply does not know the other glyphs

@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 
+	"golem/apply"
+	"golem/apply/revisions"
 	"golem/reconcilers/testkit/applytest"
 	"golem/scrolls"
 )
@@ -69,14 +71,14 @@ func TestASystemUserGetsAnEmptyHomeUnlessSomethingElseMayCreateIt(t *testing.T) 
 		other  *scrolls.Glyph
 		isMade bool
 	}{
-		"alone":                    {"/srv/app", nil, true},
-		"beside another command":   {"/srv/app", command("creates", "/srv/other"), true},
-		"a placeholder":            {"/nonexistent", nil, false},
-		"in /run":                  {"/run/app", nil, false},
-		"a link":                   {"/srv/app", applytest.Glyph("link", scrolls.Attrs{"path": "/srv/app", "target": "/etc"}), false},
-		"with a declared file":     {"/srv/app", applytest.Glyph("file", scrolls.Attrs{"path": "/srv/app/notes", "content": "x"}), false},
-		"a command creates it":     {"/srv/app", command("creates", "/srv/app"), false},
-		"a command copies to it":   {"/srv/app", command("run", []any{"cp", "-r", "/etc/skel", "/srv/app"}), false},
+		"alone":                  {"/srv/app", nil, true},
+		"beside another command": {"/srv/app", command("creates", "/srv/other"), true},
+		"a placeholder":          {"/nonexistent", nil, false},
+		"in /run":                {"/run/app", nil, false},
+		"a link":                 {"/srv/app", applytest.Glyph("link", scrolls.Attrs{"path": "/srv/app", "target": "/etc"}), false},
+		"with a declared file":   {"/srv/app", applytest.Glyph("file", scrolls.Attrs{"path": "/srv/app/notes", "content": "x"}), false},
+		"a command creates it":   {"/srv/app", command("creates", "/srv/app"), false},
+		"a command copies to it": {"/srv/app", command("run", []any{"cp", "-r", "/etc/skel", "/srv/app"}), false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			glyphs := []*scrolls.Glyph{systemUser(c.home, "")}
@@ -120,5 +122,50 @@ func TestAnApplyLeavesAHomeToTheCommandThatNamesIt(t *testing.T) {
 	h.MustApply(t, appLeaf(systemUser("/srv/app", ""), guarded))
 	if _, err := os.Stat(filepath.Join(h.RootDir, "srv/app")); !os.IsNotExist(err) {
 		t.Errorf("the home was created: %v", err)
+	}
+}
+
+func TestThePlanOfANewHomeDoesNotRemoveItsParent(t *testing.T) {
+	for _, isSystem := range []bool{true, false} {
+		for _, before := range []*scrolls.Scroll{nil, appLeaf(applytest.Glyph("user", scrolls.Attrs{"name": "app", "ensure": "absent"}))} {
+			h := rootsUserHost(t)
+			if before != nil {
+				h.MustApply(t, before)
+			}
+			r := h.MustApply(t, appLeaf(applytest.Glyph("user", scrolls.Attrs{"name": "app", "system": isSystem, "home": "/srv/jobs/app"})))
+			if text := applytest.PlanText(t, r.Plan); !strings.Contains(text, "(created)") || strings.Contains(text, "to remove") {
+				t.Errorf("system = %v, after %v:\n%s", isSystem, before, text)
+			}
+		}
+	}
+}
+
+func TestARepairAndARollbackGiveASystemUserTheHomeThatItHad(t *testing.T) {
+	for _, hadHome := range []bool{true, false} {
+		h, first := rootsUserHost(t), appLeaf(systemUser("/srv/app", ""))
+		if !hadHome {
+			first = appLeaf(systemUser("/srv/app", ""), applytest.Glyph("command", scrolls.Attrs{"name": "c", "run": []any{"/srv/app"}, "creates": "/etc/passwd"}))
+		}
+		h.MustApply(t, first)
+		h.MustApply(t, appLeaf(systemUser("/srv/app", "two")))
+		wantHome := func(when string) {
+			t.Helper()
+			if _, err := os.Stat(filepath.Join(h.RootDir, "srv/app")); (err == nil) != hadHome {
+				t.Errorf("%s, a user that had a home (%v) has: %v", when, hadHome, err)
+			}
+		}
+		h.MustApply(t, nil)
+		if _, err := h.ApplyAs(t.Context(), apply.Options{Lineage: "run", Back: &revisions.Back{To: 2}}, nil); err != nil {
+			t.Fatal(err)
+		}
+		wantHome("after a rollback")
+		if a, _, err := h.Accounts.Run("userdel", "app"); err != nil || a.Code != 0 {
+			t.Fatal(a.Err, err)
+		}
+		if err := os.RemoveAll(filepath.Join(h.RootDir, "srv/app")); err != nil {
+			t.Fatal(err)
+		}
+		h.MustApply(t, appLeaf(systemUser("/srv/app", "two")))
+		wantHome("after a repair")
 	}
 }
