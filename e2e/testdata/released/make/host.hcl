@@ -316,6 +316,7 @@ scroll "captured-more" {
 
 scroll "short-forms" {
   apt "listed" { name = ["listed-a", "listed-b"] }
+  process "shell-line" { command = "exec sleep ${var.version}d" }
   line "/etc/found.short" { line = "version ${var.version}" }
   command "shell-line" {
     run    = "echo ${var.version} >/etc/shell-line"

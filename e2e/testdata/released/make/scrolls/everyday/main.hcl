@@ -32,6 +32,12 @@ scroll "places" {
     member   = "web${var.version}"
     after    = "one"
   }
+  entry "prefixed" {
+    path   = "/etc/app/grub.env"
+    key    = "GRUB_CMDLINE_LINUX"
+    word   = "spl${var.version}"
+    prefix = "spl"
+  }
   entry "separated" {
     path      = "/etc/app/words.env"
     key       = "MODULES"
