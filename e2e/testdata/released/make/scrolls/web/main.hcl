@@ -103,6 +103,10 @@ scroll "edits" {
     match = "\\s/\\s"
     line  = "UUID=0a  /     ext4  noatime,commit=${var.version}  0 1"
   }
+  file "/etc/cron.d/app" {
+    content   = ""
+    overwrite = false
+  }
   line "new" {
     path  = "/etc/cron.d/app"
     line  = "${var.version} * * * * root true"
