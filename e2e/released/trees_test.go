@@ -67,6 +67,11 @@ func closeOpenSecret(b *harness.Box, r releasedAnswer) (reopen func()) {
 	if !slices.Contains(r.Args, "version=3") || !slices.Contains(r.Args, "scrolls/web") {
 		return func() {}
 	}
+	info, err := os.Stat(file)
+	b.Must(err)
+	if info.Mode().Perm() != 0o644 { // since 2.0.0, golem creates that file private
+		return func() {}
+	}
 	if r.Exit == 2 {
 		harness.Says(b.T, b.Want(1, r.Args...).Stderr, "entry:/etc/app/new.json:auth.token: every user could read the secret")
 	}
