@@ -127,10 +127,14 @@ cover: ## the share of golem's statements that make test runs, in bin/cover.out;
 # RACY are the engine, the fleet and the watcher. The fleet's goroutines run in the binary, which e2e/fleet starts.
 RACY := ./apply/... ./commands/fleet ./e2e/fleet ./reconcilers/undo/watch
 
+# SQLite keeps its data outside Go's heap, where the race detector sees nothing. Its checks would take most of the time.
+# Only the generated package goes unchecked: the linker might take another one's copy of a generic function for all its callers.
+RACE := -race -gcflags="modernc.org/...=-dwarf=false -d=checkptr=0" -gcflags="modernc.org/sqlite/lib=-dwarf=false -race=false -d=checkptr=0"
+
 race: export CGO_ENABLED := 1
 race: ## the tests of make test in RACY, under the race detector; needs a C compiler
-	$(GO) build -race -ldflags "$(LDFLAGS)" -o bin/golem-race .
-	@GOLEM_HOSTS= GOLEM_LAWS=full GOLEM_BINARY="$(CURDIR)/bin/golem-race" $(GO) run ./e2e/internal/runner -run '$(value RUN)' $(RACY) -- $(QUICK) -race -timeout 1h
+	$(GO) build $(RACE) $(ROOMY) -ldflags "$(LDFLAGS)" -o bin/golem-race .
+	@GOLEM_HOSTS= GOLEM_LAWS=full GOLEM_BINARY="$(CURDIR)/bin/golem-race" $(GO) run ./e2e/internal/runner -run '$(value RUN)' $(RACY) -- $(QUICK) $(RACE) -timeout 1h
 
 e2e: tools ## only what runs the built binary
 	GOLEM_HOSTS=1 $(GO) test -timeout 60m -v ./e2e/...
