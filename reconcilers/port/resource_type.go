@@ -125,8 +125,8 @@ type ByProducts struct {
 type Undoing struct {
 	// Guard is called once, before any of the steps is undone.
 	Guard func(ctx context.Context, w *World, store Store, steps []*state.Step) UndoGuard
-	// Halt stops and disables the units or containers that a step started, before the files of older steps are restored. Undo
-	// then follows after all files. Halt may be called twice.
+	// Halt stops the units or containers that a step started, and restores the links that enable them, before the files of
+	// older steps are restored. Undo then follows after all files. Halt may be called twice.
 	Halt func(ctx context.Context, w *World, store Store, s *state.Step) error
 	// ReadHalted is like ReadBack, for a part of Halt's work that cannot be read later.
 	ReadHalted func(ctx context.Context, w *World, r *Reading) error

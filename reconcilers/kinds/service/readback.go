@@ -35,7 +35,7 @@ func (Reconciler) ReadBack(ctx context.Context, w *port.World, r *port.Reading) 
 	for _, l := range without(now.Links, before.Links...) {
 		r.Add(host.Quoted(l.Path), readback.StillThere)
 	}
-	for _, l := range without(before.Links, now.Links...) {
+	for _, l := range without(linksAfterUndo(w, id, before), now.Links...) {
 		r.Path(l.Path, l.Node, host.Nothing())
 	}
 	return nil

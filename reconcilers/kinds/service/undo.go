@@ -12,7 +12,8 @@ import (
 	"golem/state"
 )
 
-// Halt is a part of the port.ResourceType. It stops the units that a step started, and removes the links that the step created.
+// Halt is a part of the port.ResourceType. It stops the units that a step started, and restores all links but masks. So the undo
+// of the unit's package finds the links as that package left them.
 func (Reconciler) Halt(ctx context.Context, w *port.World, _ port.Store, s *state.Step) error {
 	before, did, err := readStep(s)
 	if err != nil || !did.touchesHost() {
@@ -39,7 +40,7 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, _ port.Store, s *stat
 			return gone
 		}
 	}
-	if err := undoTaken(ctx, w, s.Resource, before); err != nil {
+	if err := undoTaken(ctx, w, s.Resource, before, true); err != nil {
 		return err
 	}
 	return cmp.Or(systemd.RereadFiles(ctx, w), gone)
@@ -71,10 +72,13 @@ func halt(ctx context.Context, w *port.World, id string, before unitState, did e
 			return err
 		}
 	}
-	if did.Links {
-		return undoMade(w, id, before)
+	if !did.Links {
+		return nil
 	}
-	return nil
+	if err := undoMade(w, id, before); err != nil {
+		return err
+	}
+	return undoTaken(ctx, w, id, before, false)
 }
 
 // undoStart stops the unit that a step started, and the units that started with it. That also cancels pending start jobs.
@@ -123,14 +127,26 @@ func undoMade(w *port.World, id string, before unitState) error {
 	return nil
 }
 
-// undoTaken restores the links that a step removed. It must run last, since a restored mask would prevent a start.
-func undoTaken(ctx context.Context, w *port.World, id string, before unitState) error {
+// undoTaken restores the links that a step removed. The masks must come last, since they would prevent a start.
+func undoTaken(ctx context.Context, w *port.World, id string, before unitState, withMasks bool) error {
 	now, err := linksOf(w, id, effects{Made: before.Links})
 	if err != nil {
 		return err
 	}
 	defer systemd.Invalidate(w)
-	return restoreUnitLinks(ctx, w, id, slices.Concat(notIn(before.Links, now.Links), before.Masks), before.Dirs)
+	taken := slices.Concat(notIn(linksAfterUndo(w, id, before), now.Links), before.Masks)
+	return restoreUnitLinks(ctx, w, id, slices.DeleteFunc(taken, func(l systemd.Link) bool { return l.IsMask() && !withMasks }), before.Dirs)
+}
+
+// linksAfterUndo returns the links that a unit has after the undo of a step. If the undo of an older step has removed the
+// unit, as with its package, only the masks are left.
+func linksAfterUndo(w *port.World, id string, before unitState) []systemd.Link {
+	hadScript := before.File == "generated" && slices.ContainsFunc(before.Links, systemd.Link.OfScript)
+	hadFile := hadScript || slices.Contains([]string{"enabled", "enabled-runtime", "disabled", "static", "indirect"}, before.File)
+	if !hadFile || systemd.HasFile(w, id) {
+		return before.Links
+	}
+	return slices.DeleteFunc(slices.Clone(before.Links), func(l systemd.Link) bool { return !l.IsMask() })
 }
 
 // undoStop starts the units that a step stopped: the unit itself, and its related units.

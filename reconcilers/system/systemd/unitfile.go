@@ -80,18 +80,31 @@ func NamesIn(w *port.World, unit, section string, keys ...string) []string {
 	return names
 }
 
-// textsOf returns the content of a unit's file and drop-ins. It skips a mask, and reads the masked file instead.
-func textsOf(w *port.World, unit string) []string {
-	var all []string
+// HasFile reports whether a unit has a file or an init script on disk now, whatever systemd has loaded.
+func HasFile(w *port.World, unit string) bool {
+	return ownTextOf(w, unit) != "" || port.ReadOrEmpty(w.Host, "/etc/init.d/"+strings.TrimSuffix(unit, ".service")) != ""
+}
+
+// ownTextOf returns the content of a unit's file, or "". It skips a mask, and reads the masked file instead.
+func ownTextOf(w *port.World, unit string) string {
 	for _, name := range []string{unit, TemplateOf(unit)} {
 		for _, dir := range host.UnitDirs {
-			if name == "" || len(all) > 0 {
+			if name == "" {
 				continue
 			}
 			if text := port.ReadOrEmpty(w.Host, path.Join(dir, name)); text != "" {
-				all = append(all, text)
+				return text
 			}
 		}
+	}
+	return ""
+}
+
+// textsOf returns the content of a unit's file and drop-ins.
+func textsOf(w *port.World, unit string) []string {
+	var all []string
+	if text := ownTextOf(w, unit); text != "" {
+		all = append(all, text)
 	}
 	for _, dir := range host.UnitDirs {
 		names, err := w.Host.ReadDir(path.Join(dir, unit+".d"))
