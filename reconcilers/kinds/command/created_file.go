@@ -79,6 +79,20 @@ func announceBackups(w *port.World, t *port.Turn, c change) error {
 	return err
 }
 
+// foreseeUndo lets the rest of a plan assume that a removed command's `undo` deletes the regular file in `creates`. The file then
+// keeps neither its directory nor a package's configuration. If the file outlasts the undo, the apply keeps both.
+func foreseeUndo(w *port.World, t *port.Turn, c change) error {
+	undoesOwnWork := t.Removes() && hasUndo(c.Glyph) && !captures(c.Glyph) && c.From.Ran != "" && !wasDoneBefore(t.Record)
+	if w.Applying || !undoesOwnWork {
+		return nil
+	}
+	paths, err := createdFiles(w, c.Glyph)
+	if len(paths) > 0 && !w.HasPathRecord(paths[0]) && !w.WillManage(paths[0]) {
+		w.SetPlanned(paths[0], host.Nothing())
+	}
+	return err
+}
+
 // storeFiles copies files into the journal. Another program may be writing them, so each node describes the copy.
 func storeFiles(w *port.World, store port.Store, paths []string) (all []replace.PathNode, _ error) {
 	for _, p := range paths {

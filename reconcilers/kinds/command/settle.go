@@ -271,7 +271,10 @@ func (r reconciler) Prepare(ctx context.Context, w *port.World, t *port.Turn) er
 	case s.found != nil && (s.way != repairing || isLive(work.Change.Glyph)):
 		t.BacksUp = slices.Concat(atRisk(s.found), s.found.StaleBackups())
 	}
-	return announceBackups(w, t, work.Change)
+	if err := announceBackups(w, t, work.Change); err != nil {
+		return err
+	}
+	return foreseeUndo(w, t, work.Change)
 }
 
 // atRisk lists the files that golem will back up if a command's new version overwrites them. They are only candidates,

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -244,6 +245,22 @@ func TestADestroySavesTheFileInCreatesAndItsRollbackRestoresIt(t *testing.T) {
 	h.Content(t, "/key", "one 1")
 	h.Content(t, "/key.pub", "public")
 	wantBackup(t, h, "of another key")
+}
+
+func TestThePlanKnowsThatAnUndoTakesTheFileInCreates(t *testing.T) {
+	for undo, isGone := range map[string]bool{"take /keys/key": true, "put /other text": false} {
+		h := applytest.NewProgramHost(t)
+		key := applytest.Command("key", "run", "put /keys/key one", "creates", "/keys/key", "undo", undo)
+		h.MustApply(t, applytest.Once(applytest.Glyph("directory", scrolls.Attrs{"path": "/keys"}), key))
+		r, err := h.Apply(nil, "run")
+		if err != nil {
+			t.Fatal(err)
+		}
+		applytest.Says(t, applytest.PlanText(t, r.Plan), "- directory:/keys  remove")
+		if _, err := os.Stat(h.RootDir + "/keys"); os.IsNotExist(err) != isGone || r.Partial() == isGone {
+			t.Errorf("after the undo %q: %v, %v", undo, err, applytest.Failures(r))
+		}
+	}
 }
 
 func TestAFailedLeafRestoresTheFileInCreates(t *testing.T) {
