@@ -117,6 +117,8 @@ func (e *evaluator) addHint(d *hcl.Diagnostic, expr hcl.Expression, ctx *hcl.Eva
 		better.Detail = e.unknownNameDetail(d, expr, traversal)
 	case d.Summary == "Invalid template interpolation value" && len(traversal) == 1 && slices.Contains(referenceRoots, traversal.RootName()):
 		better.Detail += escapeHint(traversal.RootName()) // like nginx's ${host}
+	case d.Summary == "Invalid template interpolation value":
+		better.Detail += attributesHint(traversal, ctx)
 	case d.Summary == "Unsupported attribute" || d.Summary == "Invalid index":
 		if detail := missingKeyDetail(traversal, at, ctx); detail != "" {
 			better.Detail = detail
@@ -243,7 +245,6 @@ func missingKeyDetail(traversal hcl.Traversal, at int, ctx *hcl.EvalContext) str
 	if !isReadable || !(of.Type().IsObjectType() || of.Type().IsMapType()) {
 		return ""
 	}
-	const most = 12
 	members := of.AsValueMap()
 	there := slices.Sorted(maps.Keys(members))
 	text := fmt.Sprintf("There is no %q in %s", name, formatReference(traversal[:at]))
@@ -256,10 +257,26 @@ func missingKeyDetail(traversal hcl.Traversal, at int, ctx *hcl.EvalContext) str
 		return text + "." + meant
 	case members[there[0]].Type().IsObjectType() && members[there[0]].Type().HasAttribute(name): // like a module with for_each
 		return fmt.Sprintf("%s. Choose one of its keys first, as in %s[%q].%s.", text, formatReference(traversal[:at]), there[0], name)
-	case len(there) > most && traversal.RootName() != "host":
-		return fmt.Sprintf("%s, which has %s and %d more.", text, strings.Join(there[:most], ", "), len(there)-most)
+	case len(there) > mostKeys && traversal.RootName() != "host":
+		return fmt.Sprintf("%s, which has %s and %d more.", text, strings.Join(there[:mostKeys], ", "), len(there)-mostKeys)
 	}
 	return fmt.Sprintf("%s, which has %s.", text, strings.Join(there, ", "))
+}
+
+// mostKeys is the number of keys that a hint lists.
+const mostKeys = 12
+
+// attributesHint names the attributes of an object that a template has in place of a string, with a leading space, or returns "".
+func attributesHint(traversal hcl.Traversal, ctx *hcl.EvalContext) string {
+	of, diags := traversal.TraverseAbs(ctx)
+	if diags.HasErrors() || of.IsMarked() || !of.Type().IsObjectType() {
+		return ""
+	}
+	there := slices.Sorted(maps.Keys(of.Type().AttributeTypes()))
+	if len(there) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" Choose one of the attributes of %s: %s.", formatReference(traversal), strings.Join(there[:min(len(there), mostKeys)], ", "))
 }
 
 // stepName returns "x" for the step .x or ["x"] of a reference, and "" for any other step.
