@@ -24,6 +24,8 @@ type need struct {
 type childScroll struct {
 	label string
 	paths []string
+	// isOpen is true if the block's when or for_each is unknown. paths then has at most the leaf that stands in for all its scrolls.
+	isOpen bool
 }
 
 // A scrollGraph describes how the scroll blocks nest, by path, and which others they need.
@@ -150,10 +152,11 @@ func (r *needsResolver) findNeeded(n need) (paths []string, known bool) {
 // findDescendant finds a scroll by its path relative to at. A label without a key matches all instances.
 func (r *needsResolver) findDescendant(at, name string) (paths []string, known bool) {
 	for _, p := range r.children[at] {
-		if name == p.label {
+		rest, further := strings.CutPrefix(name, p.label+"/")
+		isInside := further || strings.HasPrefix(name, p.label+"[")
+		if name == p.label || (p.isOpen && isInside) {
 			return p.paths, true
 		}
-		rest, further := strings.CutPrefix(name, p.label+"/")
 		for _, path := range p.paths {
 			own := strings.TrimPrefix(strings.TrimPrefix(path, at), "/")
 			if name == own {

@@ -1,7 +1,9 @@
 package scrolls
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -86,5 +88,36 @@ waits/second: given waits/first`
 	}
 	if content := s.Glyphs()[7].Attrs["content"]; content != "an input" {
 		t.Errorf("the module was given %q", content)
+	}
+}
+
+func TestAScrollMayNeedOneWhoseInstancesAreUnknown(t *testing.T) {
+	withData := func(o *Options) {
+		o.Data = []DataKind{{Kind: Kind{Name: "probe", Identity: func(Attrs) []string { return nil }}, Gives: []string{"out"}}}
+	}
+	unreadable := func(o *Options) {
+		o.Read = func(*Glyph) (map[string]string, error) { return nil, errors.New("no answer") }
+	}
+	for _, c := range []struct{ open, needs string }{
+		{`when = data.probe.x.out == "old"`, "first"},
+		{`when = data.probe.x.out == "old"`, "first/inner"},
+		{`for_each = toset([data.probe.x.out])`, `first["a"]`},
+	} {
+		scroll := func(needs string) string {
+			return "data \"probe\" \"x\" {}\n" + useModule("first", c.open) + useModule("second", fmt.Sprintf("needs = [%q]", needs))
+		}
+		const module = "scroll \"inner\" {\njob \"j\" {}\n}\n"
+		_, err := loadWithModule(t, scroll(c.needs), module, withData)
+		wantMistake(t, err, "")
+		_, err = loadWithModule(t, scroll("firstly"), module, withData)
+		wantMistake(t, err, `There is no scroll "firstly"`)
+
+		s, err := loadWithModule(t, scroll(c.needs), module, withData, unreadable)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if last := s.Leaves[len(s.Leaves)-1]; !slices.Equal(last.Needs, []string{"first"}) {
+			t.Errorf("with %s, %s needs %q", c.open, last.Path, last.Needs)
+		}
 	}
 }

@@ -143,13 +143,13 @@ func (t *treeReader) readChildren(blocks []*hclsyntax.Block, path string, policy
 		}
 		if isOpen {
 			t.opts.Preview.addNote("scroll %q is missing: its when or for_each is unknown.", joinPath(path, label))
-			if t.unknown.followsError { // a needs may name this scroll
-				t.children[path] = append(t.children[path], childScroll{label: label})
-			} else if t.opts.Read != nil {
+			open := childScroll{label: label, isOpen: true}
+			if !t.unknown.followsError && t.opts.Read != nil {
 				leaf := &Leaf{Path: joinPath(path, label), Policy: policy, At: block.DefRange()}
 				t.markIncomplete(leaf, min(since, len(t.unknown.reasons)-1), true)
-				t.leaves = append(t.leaves, leaf)
+				t.leaves, open.paths = append(t.leaves, leaf), []string{leaf.Path}
 			}
+			t.children[path] = append(t.children[path], open)
 			continue
 		}
 		child := childScroll{label: label}
