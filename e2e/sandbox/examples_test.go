@@ -62,6 +62,10 @@ systemd-run --quiet git daemon --export-all --base-path=/srv/git`)
 		name := filepath.Base(filepath.Dir(readme))
 		w.rule(t, name, func(t *testing.T) {
 			w.CopyTree(filepath.Dir(readme), machine.WorkDir)
+			if name == "enterprise-linux" { // the only image here is Debian's; e2e/rpm applies this example
+				harness.Says(t, w.exits(3, "golem test"), "Needs a host with dnf")
+				return
+			}
 			t.Log(w.exits(0, "golem test "+strings.ReplaceAll(exampleArguments[name], "APP", "git://"+machine.WorkstationAddress+"/app")))
 		})
 	}
