@@ -131,6 +131,8 @@ func updateApplicationsOf(t *testing.T, release string) {
 	h.Must("env", "-C", machine.Site, "golem", "add", "--update", "app")
 	h.Golem(0, "validate", machine.Site) // the old site takes the new application
 	h.Must("env", "-C", machine.Site, "golem", "add", "--update")
+	// The changelog's step for an application that migrates, and has no data that golem could copy.
+	h.Must("sed", "-i", `s/requirements *= null/&\ncheckpoint = []/`, machine.Site+"/main.hcl")
 	units, releases := []string{"shop", "shop-spare", "wiki"}, h.Sh("ls /opt/*/*/releases")
 	starts := countStarts(h.Machine, units)
 	keepsData(machine.ApplySite...)
