@@ -212,6 +212,17 @@ func otherThan(format string, before, after []saying, g *scrolls.Glyph) string {
 	return ""
 }
 
+// unitLists matches settings whose lines add up, by systemd.unit(5), systemd.exec(5) and their like.
+var unitLists = regexp.MustCompile(`^(After|Before|Wants|Requires|Conflicts|Also|Documentation|Environment(File)?|(Condition|Exec)\w+)$`)
+
+// addsUp reports whether the program of an entry's file reads all lines of its key. A value then replaces them all.
+func addsUp(g *scrolls.Glyph) bool {
+	key := g.Attrs["key"].([]any)
+	file := port.Str(g.Attrs, "path")
+	isUnit := strings.HasSuffix(file, ".service") || strings.Contains(file, "/systemd/")
+	return isUnit && unitLists.MatchString(fmt.Sprint(key[len(key)-1]))
+}
+
 // oneLine is otherThan for the values of a key that stands on lines of its own.
 func oneLine(format string, has, had []string, g *scrolls.Glyph) string {
 	want, set := g.Attrs["value"]
@@ -219,7 +230,14 @@ func oneLine(format string, has, had []string, g *scrolls.Glyph) string {
 		want = g.Attrs["member"]
 	}
 	grown := len(has) - len(had)
-	if set && len(had) > 0 && grown != 0 || (!set || len(had) == 0) && grown != 1 {
+	wantGrown := 1
+	switch {
+	case set && len(had) > 1 && addsUp(g): // an empty line above the others resets the unit's own list, and stays
+		wantGrown = 1 - len(had[slices.Index(had, "")+1:])
+	case set && len(had) > 0:
+		wantGrown = 0
+	}
+	if grown != wantGrown {
 		return fmt.Sprintf("another reader sees %q where it saw %q", has, had)
 	}
 	reads := func(v string) bool {
