@@ -151,7 +151,6 @@ func TestExamplesPutANewProgramAndNewSettingsIntoEffect(t *testing.T) {
 	m := machine.Boot(t)
 	m.Write("/etc/golem/golem.hcl", "policy {\n  stays_up = \"0s\"\n}\n")
 	m.Must("systemctl", "start", "ssh")
-	m.Must("apt-get", "install", "-y", "cron") // so that golem checks the example's job
 	harness.Says(t, m.Golem(0, "apply", "--auto-approve", m.Example("hardened-server")).Stdout, "reloaded service:ssh.service")
 
 	dir := m.Example("binary-service")

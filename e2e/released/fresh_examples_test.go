@@ -45,7 +45,8 @@ func TestEachExampleAppliesOnAHostWithNothingInstalled(t *testing.T) {
 	t.Parallel()
 	entries, err := os.ReadDir("../../examples")
 	harness.NoError(t, err)
-	for _, example := range slices.DeleteFunc(entries, func(e os.DirEntry) bool { return !e.IsDir() }) {
+	isNotForDebian := func(e os.DirEntry) bool { return !e.IsDir() || e.Name() == "enterprise-linux" } // e2e/rpm applies that one
+	for _, example := range slices.DeleteFunc(entries, isNotForDebian) {
 		for _, needs := range freshNeeds(example.Name()) {
 			t.Run(filepath.Join(example.Name(), needs.below), func(t *testing.T) {
 				t.Parallel()

@@ -65,6 +65,8 @@ scroll "logs" {
 }
 
 scroll "jobs" {
+  apt "cron" { when = host.init == "systemd" }
+
   file "/etc/cron.d/check-updates" {
     content = <<-EOT
       # ${trimspace(local.banner)}
