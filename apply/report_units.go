@@ -44,11 +44,13 @@ func (e *engine) verifiedUnitReports(ctx context.Context) []UnitReport {
 		if ranBefore := u.Do == "stop" || u.Do == "restart" || u.Do == "reload"; !u.TakenBack || !ranBefore {
 			continue
 		}
-		switch down, err := systemd.IsDown(context.WithoutCancel(ctx), e.world, u.Unit); {
+		switch isDown, isGone, err := systemd.IsDownOrGone(context.WithoutCancel(ctx), e.world, u.Unit); {
 		case err != nil:
 			u.Text = strings.TrimSuffix(u.Text, unchangedSuffix) + "; its state is not known: " + firstLineOf(err)
-		case down:
+		case isDown:
 			u.Text = strings.TrimSuffix(u.Text, unchangedSuffix) + "; it is not running now"
+		case isGone: // the undo has removed the unit's package or file
+			u.Text = strings.Replace(u.Text, undoneActionTexts["stop"], "stopped, then removed", 1)
 		}
 	}
 	return e.report.unitActions.addTo(list, e.report.isClean(), &e.Host.Secrets)

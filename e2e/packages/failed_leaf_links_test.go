@@ -24,7 +24,11 @@ command "fails" {
   undo  = "true"
   retry = false
 }`)
-			harness.Says(t, m.ApplyFails(3), "its changes were undone")
+			said := m.ApplyFails(3)
+			harness.Says(t, said, "its changes were undone")
+			if strings.Contains(setting, "stopped") {
+				harness.Says(t, said, "cron.service  stopped, then removed: web was rolled back")
+			}
 			if now := links(); now != found {
 				t.Fatalf("with %s, the links are:\n%s\nwant:\n%s", setting, now, found)
 			}

@@ -67,9 +67,18 @@ func (m *Manager) lastAction(h *host.Host, unit string) time.Time {
 
 // IsDown reports whether a unit of the system's systemd exists, and does not run now.
 func IsDown(ctx context.Context, w *port.World, unit string) (bool, error) {
+	isDown, _, err := IsDownOrGone(ctx, w, unit)
+	return isDown, err
+}
+
+// IsDownOrGone is IsDown, and also reports whether the unit neither runs nor exists.
+func IsDownOrGone(ctx context.Context, w *port.World, unit string) (isDown, isGone bool, err error) {
 	if !w.Host.Systemd() || CheckName("", unit) != nil {
-		return false, nil
+		return false, false, nil
 	}
 	found, err := Show(ctx, w.Host, []string{unit})
-	return err == nil && found[0].Startable() && !found[0].Running(), err
+	if err != nil || found[0].Running() {
+		return false, false, err
+	}
+	return found[0].Startable(), !found[0].Known(), nil
 }
