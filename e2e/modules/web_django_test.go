@@ -344,7 +344,7 @@ func TestAnApplicationOfTheReleasedModuleIsUpdatedWithOneRestartAndNoPip(t *test
 const releaseByHand = `cd /srv/by-hand; git pull -q
 release=$(mktemp -d /opt/by-hand.XXXXXX); chmod 755 $release; mkdir $release/code; ln -s $(readlink -f ` + shopDir + `/venv) $release/venv
 git archive HEAD | tar -xC $release/code; cd $release/code; chown shop .
-(. ` + shopDir + `/env; setpriv --reuid shop sh -ec 'PATH=../venv/bin; python manage.py collectstatic --no-input; python manage.py migrate
+(. ` + shopDir + `/env; setpriv --reuid shop --regid shop --clear-groups sh -ec 'PATH=../venv/bin; python manage.py collectstatic --no-input; python manage.py migrate
 python -m gunicorn --check-config shop.wsgi')
 ln -sfn $release /opt/by-hand; systemctl restart shop`
 
