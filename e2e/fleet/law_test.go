@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -21,6 +22,8 @@ import (
 // notWithOn are the lines of scripts that stay local, by a part of their text, each with the reason.
 var notWithOn = []struct{ script, line, why string }{
 	{"story_rollback", "exits 1 golem rollback --root tree --auto-approve\n", "with several scrolls, --on rolls back the newest run of any"},
+	{"rollback_passes_over_a_destroyed_scroll", "exits 1 golem rollback", "with several scrolls, --on rolls back the newest run of any"},
+	{"validate_warns_of_unread_values", "--root tree", "its inventory has the tree's hostname, and not the host of --on"},
 	{"policy_reaches_enactment_knob_by_knob", "--json", "--on prints each host's report, and not its events"},
 	{"plan_while_another_runs", "apply", "a local plan finds the scroll's defaulted name bound to MACHINE:PATH"},
 	{"story_plan_files", ".plan", "it shows, cuts and forges one host's plan file, and --on saves a file of several"},
@@ -40,7 +43,7 @@ func TestOnIsLocal(t *testing.T) {
 	harness.NoError(t, err)
 	params := harness.ScriptParams(t)
 	params.Dir, params.UpdateScripts = "", false
-	golemLine := regexp.MustCompile(`(?m)^((?:\[\S+\] )*)(?:exec|exits (\d+)) golem ((?:.* )?(?:plan|apply|destroy|rollback|graph)(?: .*[^&\n])?)$`)
+	golemLine := regexp.MustCompile(`(?m)^((?:\[\S+\] )*)(?:exec|(!) exec|exits (\d+)) golem ((?:.* )?(?:plan|apply|destroy|rollback|graph)(?: .*[^&\n])?)$`)
 	for i, file := range files {
 		name, script := strings.TrimSuffix(filepath.Base(file), ".txtar"), harness.ReadPage(t, file)
 		isTaken := strings.HasPrefix(name, "story_") || steady.InShard(t, i)
@@ -52,7 +55,7 @@ func TestOnIsLocal(t *testing.T) {
 			if !slices.ContainsFunc(notWithOn, func(e struct{ script, line, why string }) bool {
 				return e.script == name && strings.Contains(line, e.line)
 			}) {
-				line = golemLine.ReplaceAllString(line, "${1}on 0${2} ${3}")
+				line = golemLine.ReplaceAllString(line, "${1}on 0${2}${3} ${4}")
 			}
 			second.WriteString(line)
 		}
@@ -69,7 +72,7 @@ func TestOnIsLocal(t *testing.T) {
 	testscript.Run(t, params)
 }
 
-// on CODE ARGS… runs golem with --on, and leaves the host's answer as the output.
+// on CODE ARGS… runs golem with --on, and leaves the host's answer as the output. The code "!" stands for any failure.
 func golemOn(ts *testscript.TestScript, _ bool, args []string) {
 	want, args := strings.TrimPrefix(args[0], "0"), args[1:]
 	on := []string{"--on", "there"}
@@ -88,7 +91,8 @@ func golemOn(ts *testscript.TestScript, _ bool, args []string) {
 	}
 	fmt.Fprint(ts.Stdout(), stdout)
 	fmt.Fprint(ts.Stderr(), stderr)
-	if fmt.Sprint(code) != want && (code != 0 || want != "") {
+	isAnyFailure := want == "!" && code != 0
+	if fmt.Sprint(code) != cmp.Or(want, "0") && !isAnyFailure {
 		ts.Fatalf("exit code %d, want %s", code, want)
 	}
 }
