@@ -23,12 +23,21 @@ type outage struct {
 // A change prepares a host. It returns golem's arguments, and a function that makes the same change with nothing to roll it back.
 type change func(m *machine.Machine) (args []string, force func())
 
+// unguarded is the policy under which golem makes a harmful change, and keeps it.
+const unguarded = `policy {
+  on_worse      = "ignore"
+  ignore_checks = ["effect:*"]
+  on_exhaust    = "keep"
+  retry { max_attempts = 1 }
+}
+`
+
 func applying(scroll string, packages ...machine.Package) change {
 	return func(m *machine.Machine) ([]string, func()) {
 		m.Repo(packages...)
 		m.Declare(machine.OneAttempt + scroll)
 		return []string{"apply", machine.Site}, func() {
-			m.Declare("policy {\n on_worse = \"ignore\"\n on_exhaust = \"keep\"\n retry { max_attempts = 1 }\n}\n" + scroll)
+			m.Declare(unguarded + scroll)
 			m.T.Log(m.Run("golem", "apply", "--auto-approve", machine.Site))
 		}
 	}
