@@ -65,6 +65,8 @@ scroll "logins" {
   service "ssh.service" { reload_on = ["entry:/etc/ssh/sshd_config*"] }
 }
 scroll "settings" {
+  # The test host shares its kernel, so it must not load the setting.
+  policy { ignore_checks = ["effect:/etc/sysctl.conf"] }
   locale "en_GB.UTF-8" { default = true }
   line "swappiness" {
     path = "/etc/sysctl.conf"
