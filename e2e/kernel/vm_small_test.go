@@ -87,7 +87,7 @@ func testWrongProfile(t *testing.T, v *vm) {
 	v.sh("mkdir -p /srv/www; echo hello >/srv/www/index.html; sed -i 's|root /var/www/html|root /srv/www|' /etc/nginx/sites-available/default\n" +
 		"systemctl restart nginx; " + page)
 	v.declare(`file "/etc/apparmor.d/local/lsb_release" { content = "# mine" }`)
-	harness.Says(t, machine.PlanSection(v.sh("golem plan "+machine.Site), "Not in effect"), `service "apparmor.service" { reload_on`)
+	harness.SaysAll(t, v.exits(1, "golem plan "+machine.Site), "Error: Refused", `service "apparmor.service" { reload_on`)
 	said := v.applyExits(3, `file "/etc/apparmor.d/usr.sbin.nginx" {
   content = "profile nginx /usr/sbin/nginx {\n  capability, network, signal, unix,\n  /{usr,etc,run,dev,proc,sys,var}/** rwmk,\n}\n"
 }
