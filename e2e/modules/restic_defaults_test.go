@@ -61,7 +61,8 @@ func bootGuidedServer(t *testing.T, fillStore func(*machine.Machine)) guidedServ
 
 func (s guidedServer) declare(dataset string) {
 	s.T.Helper()
-	block := strings.Replace(guideBlock(s.Machine, "block"), "\n}", "\nignore = [\"/mnt/store\", \"/srv/repo\"]\n}", 1) // the test's own servers
+	const ownServers = `ignore = ["/mnt/store", "/srv/repo", "/var/lib/mysql"]` // the test's, and the stopped MariaDB of its tree
+	block := strings.Replace(guideBlock(s.Machine, "block"), "\n}", "\n"+ownServers+"\n}", 1)
 	s.Declare(use(s.Machine, "database", "postgresql", `name = "shop"`) + use(s.Machine, "app", "app", orderPageInputs) +
 		fmt.Sprintf(mailServer, dataset) + block)
 }
