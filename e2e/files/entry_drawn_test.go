@@ -174,7 +174,8 @@ func TestAProgramReadsADrawnValueOrThePlanRefuses(t *testing.T) {
 	t.Parallel()
 	m := machine.LargeServerHost(t)
 	m.Sh(`printf '#!/bin/sh\nexit 101\n' >/usr/sbin/policy-rc.d; chmod +x /usr/sbin/policy-rc.d
-DEBIAN_FRONTEND=noninteractive apt-get install --yes --quiet --no-install-recommends postgresql php-cli samba-common-bin
+DEBIAN_FRONTEND=noninteractive apt-get satisfy --yes --quiet --no-install-recommends postgresql php-cli samba-common-bin \
+  "$(dpkg-deb --field /srv/repo/postfix_*.deb Depends)"
 for name in postfix git; do dpkg-deb --fsys-tarfile /srv/repo/${name}_*.deb | tar -x --keep-directory-symlink -C / ./usr; done
 mkdir -p /srv/asked /etc/postfix-asked`)
 	draws := steady.Tries(6, 20)
