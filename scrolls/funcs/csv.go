@@ -7,10 +7,12 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/zclconf/go-cty/cty"
 )
 
-// normalizeCSV rewrites CSV text with commas as separators, trimmed header names, and no empty rows.
-func normalizeCSV(text string) (string, error) {
+// decodeCSV returns one object for each row. It trims the header's names, and skips empty rows.
+func decodeCSV(text string) (cty.Value, error) {
 	if !strings.Contains(text, "\n") {
 		text = strings.ReplaceAll(text, "\r", "\n") // Excel's "CSV (Macintosh)" ends lines with CR
 	}
@@ -18,30 +20,48 @@ func normalizeCSV(text string) (string, error) {
 	in.Comma, in.FieldsPerRecord = separatorOf(text), -1
 	in.TrimLeadingSpace = hasSpaceAfterSeparators(text, in.Comma)
 	var names []string
-	var out strings.Builder
+	var rows []cty.Value
 	for {
 		row, err := in.Read()
 		if errors.Is(err, io.EOF) {
-			return out.String(), nil
+			return tableOf(names, rows)
 		}
 		if err != nil {
-			return "", err
+			return cty.NilVal, err
 		}
 		switch blank := strings.TrimSpace(strings.Join(row, "")) == ""; {
 		case blank && (len(row) > 1 || len(names) != 1): // in a table of one column, "" is a value
-			continue
 		case names == nil:
 			names = trimmedNames(row)
-			row = names
 		case len(row) != len(names):
 			line, _ := in.FieldPos(0)
-			return "", fmt.Errorf("line %d has the wrong number of fields: %d, and the header has %d", line, len(row), len(names))
+			return cty.NilVal, fmt.Errorf("line %d has the wrong number of fields: %d, and the header has %d", line, len(row), len(names))
+		default:
+			attrs := make(map[string]cty.Value, len(row))
+			for i, field := range row {
+				attrs[names[i]] = cty.StringVal(field)
+			}
+			rows = append(rows, cty.ObjectVal(attrs))
 		}
-		for i, field := range row { // quote by hand: csv.Writer would write a single empty field as an empty line
-			row[i] = `"` + strings.ReplaceAll(field, `"`, `""`) + `"`
-		}
-		out.WriteString(strings.Join(row, ",") + "\n")
 	}
+}
+
+// tableOf checks a table's header, and returns the list of its rows.
+func tableOf(names []string, rows []cty.Value) (cty.Value, error) {
+	columns := map[string]cty.Type{}
+	for _, name := range names {
+		if _, isRepeated := columns[name]; isRepeated {
+			return cty.NilVal, fmt.Errorf("duplicate column name %q", name)
+		}
+		columns[name] = cty.String
+	}
+	switch {
+	case names == nil:
+		return cty.NilVal, errors.New("missing header line")
+	case rows == nil:
+		return cty.ListValEmpty(cty.Object(columns)), nil
+	}
+	return cty.ListVal(rows), nil
 }
 
 // separatorOf guesses the field separator from the header line: a comma if it has one, else a tab (Excel's "Unicode

@@ -16,13 +16,13 @@ import (
 
 // The decoding functions also accept the variants that editors and spreadsheets write.
 var (
-	jsonDecodeFunc = withNormalizedInput(stdlib.JSONDecodeFunc, checkJSONDepth)
-	csvDecodeFunc  = withNormalizedInput(stdlib.CSVDecodeFunc, normalizeCSV)
-	yamlDecodeFunc = withNormalizedInput(ctyyaml.YAMLDecodeFunc, normalizeYAML)
+	jsonDecodeFunc = withDecoder(stdlib.JSONDecodeFunc, decodeJSON)
+	csvDecodeFunc  = withDecoder(stdlib.CSVDecodeFunc, decodeCSV)
+	yamlDecodeFunc = withDecoder(ctyyaml.YAMLDecodeFunc, decodeYAML)
 )
 
-// withNormalizedInput wraps a decoding function, so that normalize checks and rewrites its input first.
-func withNormalizedInput(fn function.Function, normalize func(text string) (string, error)) function.Function {
+// withDecoder returns a function with the signature of fn, which calls decode for a known text.
+func withDecoder(fn function.Function, decode func(text string) (cty.Value, error)) function.Function {
 	return function.New(&function.Spec{
 		Params: fn.Params(),
 		Type: func(args []cty.Value) (cty.Type, error) {
@@ -32,11 +32,11 @@ func withNormalizedInput(fn function.Function, normalize func(text string) (stri
 			return fn.ReturnTypeForValues(args)
 		},
 		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
-			text, err := normalize(trimBOM(args[0].AsString()))
+			value, err := decode(trimBOM(args[0].AsString()))
 			if err != nil {
 				return cty.NilVal, function.NewArgError(0, err)
 			}
-			return fn.Call([]cty.Value{cty.StringVal(text)})
+			return value, nil
 		},
 	})
 }
@@ -46,24 +46,12 @@ const maxDepth = 10_000
 
 var errTooDeep = fmt.Errorf("it is nested more than %d deep", maxDepth)
 
-func checkJSONDepth(text string) (string, error) {
-	depth, quoted := 0, false
-	for i := 0; i < len(text); i++ {
-		switch c := text[i]; {
-		case c == '"':
-			quoted = !quoted
-		case quoted && c == '\\':
-			i++
-		case quoted:
-		case c == '[' || c == '{':
-			if depth++; depth > maxDepth {
-				return "", errTooDeep
-			}
-		case c == ']' || c == '}':
-			depth--
-		}
+func decodeYAML(text string) (cty.Value, error) {
+	text, err := normalizeYAML(text)
+	if err != nil {
+		return cty.NilVal, err
 	}
-	return text, nil
+	return ctyyaml.YAMLDecodeFunc.Call([]cty.Value{cty.StringVal(text)})
 }
 
 // normalizeYAML checks a document's limits. It quotes mapping keys like yes and on, which YAML 1.1 would otherwise read as
