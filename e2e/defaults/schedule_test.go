@@ -96,20 +96,53 @@ func TestANewScheduleRunsNoJobAtOnceButABootMakesUpAMissedOne(t *testing.T) {
 	m.Until("the missed jobs have run", func() bool { return m.Must("ls", "/srv/ran") == "anns\nplain\nprocess\n" })
 }
 
-// testATimerWithoutAStampWaitsToo has a timer like that of the module pull, whose last run is only in systemd's memory.
+// testATimerWithoutAStampWaitsToo has timers like that of the module pull, whose last run is only in systemd's memory.
 func testATimerWithoutAStampWaitsToo(m *machine.Machine) {
-	apply := func(calendar string) {
-		m.Write("/root/other/main.hcl", "name = \"other\"\n"+machine.NoWatch+
-			file("/etc/systemd/system/brief.service", "[Service]\nType=oneshot\nExecStart=/bin/sh -c 'echo ran >>/srv/brief'\n")+
-			file("/etc/systemd/system/brief.timer", "[Timer]\nOnCalendar="+calendar+"\nAccuracySec=1ms\n")+
-			service("brief.timer", "restart", "file:/etc/systemd/system/brief.timer"))
-		m.Golem(0, "apply", "--auto-approve", "/root/other")
+	const systems, anns = "/etc/systemd/system/brief", "/home/ann/.config/systemd/user/brief"
+	m.Sh("install -d -m 777 /srv/brief")
+	declare := func(calendar string) {
+		text := "name = \"other\"\n" + machine.NoWatch
+		for _, stem := range []string{systems, anns} {
+			text += file(stem+".service", "[Service]\nType=oneshot\nExecStart=/bin/touch /srv/brief/%u\n") +
+				file(stem+".timer", "[Timer]\nOnCalendar="+calendar+"\nAccuracySec=1ms\n")
+		}
+		m.Write("/root/other/main.hcl", text+service("brief.timer", "restart", "file:"+systems+".timer")+
+			"service \"anns\" {\n  unit  = \"brief.timer\"\n  user  = \"ann\"\n  state = \"running\"\n}\n")
 	}
-	apply("*:*:*")
-	m.Until("the job has run", func() bool { return m.Exists("/srv/brief") })
-	passed := m.Sh("sed -i 's/OnCalendar=.*/OnCalendar=2099-01-01/' /etc/systemd/system/brief.timer; systemctl daemon-reload; sleep 1.5; rm /srv/brief; date +%T")
-	apply(strings.TrimSpace(passed))
-	if m.Sh("sleep 0.5"); m.Exists("/srv/brief") {
-		m.T.Error("the job of a timer without a stamp ran at once")
+	apply := []string{"golem", "apply", "--auto-approve", "/root/other"}
+	declare("*:*:*")
+	m.Must(apply...)
+	m.Until("the jobs have run", func() bool { return m.Must("ls", "/srv/brief") == "ann\nroot\n" })
+	declare("2099-01-01")
+	m.Must(apply...)
+	declarePassedTime := func() string {
+		passed := strings.TrimSpace(m.Sh("sleep 1.5; rm -f /srv/brief/*; date +%T"))
+		declare(passed)
+		return passed
 	}
+	wantWaiting := func(when, calendar string) {
+		const show = " show --property=TimersCalendar,SubState,Persistent brief.timer"
+		shown := m.Sh("sleep 0.5; systemctl" + show + "; " + asAnn + "systemctl --user" + show)
+		for _, want := range []string{calendar + " ;", "SubState=waiting", "Persistent=no"} {
+			if strings.Count(shown, want) != 2 {
+				m.T.Errorf("%s, the timers without a stamp lack %q:\n%s", when, want, shown)
+			}
+		}
+		if left := m.Sh("ls /srv/brief; find /run/systemd /run/user/*/systemd /var/lib/systemd /home/ann -name brief.timer.d -o -name stamp-brief.timer"); left != "" {
+			m.T.Errorf("%s, the jobs without a stamp ran at once, or golem has left files:\n%s", when, left)
+		}
+	}
+	passed := declarePassedTime()
+	m.Must(apply...)
+	wantWaiting("after an apply", passed)
+
+	m.Write("/usr/local/bin/systemctl", "#!/bin/sh\n/usr/bin/systemctl \"$@\" || exit\ntest ! -e /run/systemd/system/brief.timer.d || { rm $0; kill -9 $PPID; }\n")
+	m.Must("chmod", "+x", "/usr/local/bin/systemctl")
+	passed = declarePassedTime()
+	m.Run(apply...)
+	if !m.Exists("/run/systemd/system/brief.timer.d") {
+		m.T.Fatal("golem was not killed while its drop-in existed")
+	}
+	m.Must(apply...)
+	wantWaiting("after a recovery", passed)
 }

@@ -40,13 +40,13 @@ func (m *Manager) Reread(ctx context.Context, w *port.World, changed ...string) 
 	if err != nil {
 		return err
 	}
-	if w.Host.IsUp() {
-		if err := m.holdRescheduledJobs(ctx, w, before); err != nil {
+	if m == System && w.Host.IsUp() {
+		if err := noteBindings(ctx, w, changed); err != nil {
 			return err
 		}
 	}
-	if m == System && w.Host.IsUp() {
-		if err := noteBindings(ctx, w, changed); err != nil {
+	if w.Host.IsUp() {
+		if err := m.holdRescheduledJobs(ctx, w, before); err != nil {
 			return err
 		}
 	}

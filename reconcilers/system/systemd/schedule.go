@@ -40,34 +40,69 @@ func RenewStamp(w *port.World, timer string) error {
 	return host.Wrap(err, "set the time of", at.Real)
 }
 
-// renewStamp is RenewStamp for any manager. A user's stamp is changed with only that user's permissions.
+// stampOf is StampOf for any manager.
+func (m *Manager) stampOf(timer string) string {
+	if m == System {
+		return StampOf(timer)
+	}
+	return m.Home + "/.local/share/systemd/timers/stamp-" + timer
+}
+
+// renewStamp is RenewStamp for any manager.
 func (m *Manager) renewStamp(ctx context.Context, w *port.World, timer string) error {
 	if m == System {
 		return RenewStamp(w, timer)
 	}
-	stamp := m.Home + "/.local/share/systemd/timers/stamp-" + timer
-	_, err := w.Host.Do(ctx, host.Command{Argv: []string{"touch", "-c", "--", stamp}, As: m.As, Dir: "/", Changes: true, Timeout: w.Timeout})
+	return m.changeFile(ctx, w, "", "touch", "-c", "--", m.stampOf(timer))
+}
+
+// changeFile runs a command that changes a file of the manager. A user's file is changed with only that user's permissions.
+func (m *Manager) changeFile(ctx context.Context, w *port.World, input string, argv ...string) error {
+	_, err := w.Host.Do(ctx, host.Command{Argv: argv, Stdin: []byte(input), As: m.As, Dir: "/", DefaultUmask: true, Changes: true, Timeout: w.Timeout})
 	return err
 }
 
 // holdRescheduledJobs is called before a daemon-reload. It makes each running timer that is about to get a new calendar count
 // from now. The timer is restarted with its old settings, and not stopped, so that a crash cannot leave it off.
 func (m *Manager) holdRescheduledJobs(ctx context.Context, w *port.World, timers []*Unit) error {
+	var stampless []*loadedTimer
 	for _, u := range timers {
+		if err := m.removeStampDropIn(ctx, w, u.ID); err != nil { // left by a crash
+			return err
+		}
 		if !u.Running() || u.RefuseStart || u.RefuseStop {
 			continue
 		}
-		isRescheduled, err := m.getsNewCalendar(ctx, w.Host, u.ID)
-		if err == nil && isRescheduled {
+		t, err := m.rescheduled(ctx, w.Host, u.ID)
+		switch {
+		case t == nil:
+		case t.hasRunWithoutStamp:
+			stampless = append(stampless, t)
+		default:
 			if err = m.renewStamp(ctx, w, u.ID); err == nil {
-				err = m.ChangeHost(ctx, w.Host, w.Timeout, "try-restart", "--", u.ID)
+				err = m.restartTimer(ctx, w, u.ID)
 			}
 		}
 		if err != nil {
 			return fmt.Errorf("have %s wait for its new schedule: %w", m.Label(u.ID), err)
 		}
 	}
-	return nil
+	return m.replaceLastRuns(context.WithoutCancel(ctx), w, stampless)
+}
+
+// restartTimer restarts a timer if it runs. Without a reset, a few quick changes would reach its start limit, and leave it off.
+func (m *Manager) restartTimer(ctx context.Context, w *port.World, timer string) error {
+	if err := m.clearStartLimit(ctx, w, timer); err != nil {
+		return err
+	}
+	return m.ChangeHost(ctx, w.Host, w.Timeout, "try-restart", "--", timer)
+}
+
+// A loadedTimer is a timer as systemd has it before a daemon-reload.
+type loadedTimer struct {
+	id                 string
+	calendars          []string
+	hasRunWithoutStamp bool // the timer is not persistent, and its last run is in systemd's memory
 }
 
 var (
@@ -77,31 +112,36 @@ var (
 	normalizedCalendar = pattern.Of(`Normalized form: (.*)`)
 )
 
-// getsNewCalendar reports whether a timer's files have a calendar that systemd has not loaded. It is false for a timer
+// rescheduled returns a timer whose files have a calendar that systemd has not loaded, or nil. It is nil for a timer
 // with OnBootSec or OnStartupSec, whose restart would itself run the job.
-func (m *Manager) getsNewCalendar(ctx context.Context, h *host.Host, timer string) (bool, error) {
-	out, err := m.query(ctx, h, "show", "--no-pager", "--property=TimersCalendar,TimersMonotonic", "--", timer)
+func (m *Manager) rescheduled(ctx context.Context, h *host.Host, timer string) (*loadedTimer, error) {
+	out, err := m.query(ctx, h, "show", "--no-pager", "--property=TimersCalendar,TimersMonotonic,Persistent,LastTriggerUSec", "--", timer)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
-	var loaded []string
+	values := readProperties(string(out.Stdout))
+	hasRun := values["LastTriggerUSec"] != "" && values["LastTriggerUSec"] != "n/a"
+	t := &loadedTimer{id: timer, hasRunWithoutStamp: hasRun && values["Persistent"] == "no"}
 	for _, match := range loadedCalendar().FindAllStringSubmatch(string(out.Stdout), -1) {
-		loaded = append(loaded, match[1])
+		t.calendars = append(t.calendars, match[1])
 	}
-	if len(loaded) == 0 || loadedTimeFromBoot().Match(out.Stdout) {
-		return false, nil
+	if len(t.calendars) == 0 || loadedTimeFromBoot().Match(out.Stdout) {
+		return nil, nil
 	}
 	out, err = m.query(ctx, h, "cat", "--no-pager", "--", timer)
 	if err != nil && !errors.As(err, new(*host.CommandError)) { // cat fails for a file that is gone
-		return false, err
+		return nil, err
 	}
 	for _, calendar := range calendarsIn(string(out.Stdout)) {
 		normalized, err := normalizeCalendar(ctx, h, calendar)
-		if err != nil || !slices.Contains(loaded, normalized) {
-			return err == nil, err
+		if err != nil {
+			return nil, err
+		}
+		if !slices.Contains(t.calendars, normalized) {
+			return t, nil
 		}
 	}
-	return false, nil
+	return nil, nil
 }
 
 // calendarsIn returns the values of OnCalendar that count in a timer's file and its drop-ins.
