@@ -13,7 +13,8 @@ import (
 
 // listUnread restarts the host's servers, and prints the small text files in /etc that none of them has opened. Systemd, the
 // network and the aliases have loaders of their own.
-const listUnread = `servers="nginx postgresql postfix@- cron ssh shop systemd-journald"
+const listUnread = `servers="nginx postgresql cron ssh shop systemd-journald"
+if systemctl is-active --quiet postfix@-; then servers="$servers postfix@-"; else servers="$servers postfix"; fi # as in Debian 13
 find /etc -type f -exec touch -a -d 2001-01-01 {} +
 systemctl daemon-reload; systemctl restart $servers; sleep 1
 find /etc -type f -atime +365 -size -16k -size +0 ! -path '/etc/systemd/*' ! -path '/etc/network/*' ! -path /etc/aliases | sort | xargs grep -Il .`
@@ -53,7 +54,7 @@ func TestAFileThatNoServiceLoadsCausesNoReloadAndNoRefusal(t *testing.T) {
 	steady.Rand(t, 1).Shuffle(len(unread), func(i, j int) { unread[i], unread[j] = unread[j], unread[i] })
 	declareAll(slices.Concat(unread[:100], readAtEachUse))
 	loads := func() string {
-		return m.Sh("systemctl show --property=InvocationID,ExecReload nginx 'postgresql@*' 'postfix@*' cron ssh shop")
+		return m.Sh("systemctl show --property=InvocationID,ExecReload nginx 'postgresql@*' 'postfix*' cron ssh shop")
 	}
 	before := loads()
 	apply(m, 0)
