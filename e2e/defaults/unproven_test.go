@@ -84,6 +84,37 @@ func TestAChangeIsUnprovenUntilItsTriggerHasPassed(t *testing.T) {
 	wantMemory(m, 100, "after a rollback")
 }
 
+func TestATriggerIsNotLostOnAUnitThatIsStarting(t *testing.T) {
+	t.Parallel()
+	m := redisHost(t)
+	declare := func(size string) {
+		m.Declare("policy {\n  retry { max_attempts = 1 }\n}\n" + memoryLeaf("mem", size) + leaf("unit", `service "redis-server" { restart_on = ["/etc/redis"] }`+"\n"))
+	}
+	const dropIn = "/etc/systemd/system/redis-server.service.d/slow.conf"
+	declare("100mb")
+	m.Apply()
+
+	// Redis has read its files, and its start outlasts the wait for a stable unit.
+	m.Write(dropIn, "[Service]\nExecStartPost=+/bin/sh -c 'rm /run/slow || exit 0; sleep 14'\n")
+	m.Sh("systemctl daemon-reload; touch /run/slow; systemctl restart --no-block redis-server")
+	m.Until("redis has read its files", func() bool { return !m.Exists("/run/slow") })
+	declare("200mb")
+	harness.Says(t, m.Plan(), "restart")
+	m.Apply()
+	wantMemory(m, 200, "after a slow start")
+
+	// After the boot, redis is in a restart loop that hardly pauses.
+	m.Write(dropIn, "[Unit]\nStartLimitIntervalSec=0\n[Service]\nRestartSec=5ms\nExecStartPre=+/bin/sleep 0.7\n")
+	m.Must("systemctl", "daemon-reload")
+	declare(redisTypo)
+	m.Apply("--target", "mem")
+	m.RebootDegraded()
+	m.Until("redis is in its loop", func() bool { return m.Must("systemctl", "show", "--value", "-pNRestarts", "redis-server") != "0\n" })
+	harness.Says(t, m.Plan(), "it went down in an earlier run")
+	harness.Says(t, m.ApplyFails(3), "golem has undone the change of mem from revision")
+	wantMemory(m, 200, "after a restart loop")
+}
+
 func TestARecoveryAfterARebootBringsTheServiceBack(t *testing.T) {
 	t.Parallel()
 	m := redisHost(t)

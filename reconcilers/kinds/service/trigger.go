@@ -48,7 +48,7 @@ func foretell(ctx context.Context, w *port.World, g *scrolls.Glyph, resource, ac
 		return effect, err
 	case leaves(w, g):
 		return nil, nil
-	case u == nil || !u.Known():
+	case u == nil || !u.Known() || (u.HasQueuedStart() && !u.Retries()):
 		effect.Reason = port.IfRunning
 		return effect, nil
 	case u.Active == "failed" && argumentsOf(g.Attrs).state == "running":
@@ -94,6 +94,9 @@ func (Reconciler) Fire(ctx context.Context, w *port.World, g *scrolls.Glyph, res
 	u, err := systemd.Find(ctx, w, resource)
 	if err == nil {
 		u, err = systemd.AwaitStable(ctx, w, u)
+	}
+	if err == nil {
+		u, err = systemd.AwaitStart(ctx, w, u)
 	}
 	if err != nil {
 		return false, err

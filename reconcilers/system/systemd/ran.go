@@ -156,7 +156,7 @@ func WentDown(ctx context.Context, w *port.World, note *due.Note) (down, left []
 	}
 	for _, id := range ids {
 		u := found[id]
-		isStarting := !u.Loops() && (u.Job != "" || u.Active == "activating")
+		isStarting := !u.Retries() && (u.Job != "" || u.Active == "activating")
 		isLeftAlone := !u.Known() || (note.IsOld && !hasFailed(u))
 		if u.Running() || isStarting || isLeftAlone {
 			continue
@@ -174,7 +174,7 @@ func WentDown(ctx context.Context, w *port.World, note *due.Note) (down, left []
 	return down, left, nil
 }
 
-func hasFailed(u *Unit) bool { return u.Active == "failed" || u.Loops() }
+func hasFailed(u *Unit) bool { return u.Active == "failed" || u.Retries() }
 
 // wasStopped reports whether a unit's last job was a stop. A unit's properties cannot tell, since systemd forgets an
 // inactive unit. Without a readable log the answer is no, so that a unit which ran comes back.

@@ -2,6 +2,7 @@ package systemd
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -11,6 +12,36 @@ import (
 // HasQueuedStart reports whether systemd has a job that starts the unit, as it has for most units during a boot.
 func (u *Unit) HasQueuedStart() bool {
 	return u.Job != "" && !u.Loops() && slices.Contains([]string{"inactive", "failed", "activating"}, u.Active)
+}
+
+// Retries reports whether systemd is starting a unit again that has ended by itself. Unlike Loops, it holds during each new try too.
+func (u *Unit) Retries() bool {
+	isOnItsWay := u.Job != "" || u.Changing()
+	return u.Loops() || (u.Restarts > 0 && isOnItsWay && !u.Running())
+}
+
+// AwaitStart waits until a daemon has ended the start that it is in, and returns its new state. That start may have read the files
+// before golem changed them. AwaitStart does not wait for a unit in a restart loop, or for the unit that golem runs in.
+func AwaitStart(ctx context.Context, w *port.World, u *Unit) (_ *Unit, err error) {
+	for waited := time.Duration(0); err == nil && u.IsStartingDaemon() && !u.Retries() && u.ID != System.OwnService(w.Host); {
+		if waited >= w.Timeout {
+			return nil, Final(Explain(ctx, w, "restart", u.ID, fmt.Errorf("it is still starting after %s", w.Timeout)))
+		}
+		if waited == 0 {
+			defer w.Host.Waiting("until systemd has started " + u.ID)()
+		}
+		if err := pause(ctx, w, &waited, w.Timeout); err != nil {
+			return nil, err
+		}
+		Invalidate(w)
+		u, err = Find(ctx, w, u.Name)
+	}
+	return u, err
+}
+
+// IsStartingDaemon reports whether a service that is meant to stay up has begun its start, and is not ready yet.
+func (u *Unit) IsStartingDaemon() bool {
+	return u.Active == "activating" && u.Suffix() == "service" && u.Type != "oneshot"
 }
 
 // AwaitQueuedStart gives a unit with a queued start time to come up, so that the rest of a plan sees it running. All calls
