@@ -18,7 +18,13 @@ const (
 
 func redisHost(t *testing.T) *machine.Machine {
 	m := serversHost(t, "redis-server")
-	m.Sh("mkdir " + redisDir + "; echo 'include " + redisDir + "*.conf' >>/etc/redis/redis.conf")
+	included := redisDir + "*.conf"
+	if machine.Suite == "bullseye" { // Redis 6 includes no pattern
+		m.Write("/etc/systemd/system/redis-server.service.d/join.conf", "[Service]\nExecStartPre=+/bin/sh -c 'cat "+included+" >/run/redis.conf; chmod 644 /run/redis.conf'\n")
+		m.Must("systemctl", "daemon-reload")
+		included = "/run/redis.conf"
+	}
+	m.Sh("mkdir " + redisDir + "; echo 'include " + included + "' >>/etc/redis/redis.conf")
 	return m
 }
 

@@ -69,11 +69,11 @@ var renamed = map[string]map[string]string{
 	"jammy":    {"mariadb-client-core": "mariadb-client-core-10.6"},
 }
 
-// archivePackages are what the tree's own archive is made of, by the names of its release.
-func archivePackages() []string {
+// archivePackages are what the tree's own archive is made of, by the names of a release.
+func archivePackages(suite string) []string {
 	names := slices.Clone(TreeRecipe.archive)
 	for i, name := range names {
-		names[i] = cmp.Or(renamed[Suite][name], name)
+		names[i] = cmp.Or(renamed[suite][name], name)
 	}
 	return names
 }
@@ -99,7 +99,7 @@ var BaseTree = sync.OnceValues(func() (string, error) {
 		return "", err
 	}
 	key := fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, TreeRecipe, archiveSource)))[:16]
-	tree, err := CachedTree(cache, key, func(tree string) error { return makeTreeOf(Suite, tree, archivePackages()) })
+	tree, err := CachedTree(cache, key, func(tree string) error { return makeTreeOf(Suite, tree, archivePackages(Suite)) })
 	if err != nil {
 		return "", err
 	}

@@ -20,7 +20,7 @@ func BootFresh(t testing.TB, suite string) *Machine {
 	if suite == "trixie" {
 		names = append([]string{"docker-cli"}, names...)
 	}
-	fill := func(_, tree string) error { return makeTreeOf(suite, tree, append(archivePackages(), names...)) }
+	fill := func(_, tree string) error { return makeTreeOf(suite, tree, append(archivePackages(suite), names...)) }
 	m := bootForServers(t, func() (string, error) { return CachedOver("fresh-"+suite, fill, names) }, []string{AllowKeyrings})
 	m.NewMachineID()
 	return m
