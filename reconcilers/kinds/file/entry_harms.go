@@ -1,11 +1,13 @@
 package file
 
 import (
+	"context"
 	"slices"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/kinds/file/edit"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/sshd"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -48,6 +50,22 @@ func harmsOfEntries(w *port.World, t *port.Turn) []port.Harm {
 		return nil
 	}
 	return harms
+}
+
+// oldSSHHarms returns the harm of a new or changed entry whose value the host's OpenSSH is too old to read.
+func oldSSHHarms(w *port.World, t *port.Turn, g *scrolls.Glyph) []port.Harm {
+	if g.Kind != EntryKind.Name || !t.CreatesOrChanges(g.Key) {
+		return nil
+	}
+	wish := edit.EntrySetting(g.Attrs)
+	program := map[string]string{"ssh": "/usr/bin/ssh", "sshd": "/usr/sbin/sshd"}[wish.Dialect]
+	if !wish.MisreadByOldSSH() || !sshd.IsOlderThan(context.Background(), w.Host, program, 8, 7) {
+		return nil
+	}
+	return []port.Harm{{
+		What:  "this host's " + wish.Dialect + " is older than OpenSSH 8.7, and would read another value",
+		Where: `choose a value without "#", quotes, and backslashes that need an escape`,
+	}}
 }
 
 func declaresContent(g *scrolls.Glyph) bool { return kindOf(g).IsBase() }

@@ -18,7 +18,7 @@ import (
 // harmsAtEnd implements port.ResourceType.HarmsAtEnd. It finds the settings that their program will not take.
 func harmsAtEnd(w *port.World, t *port.Turn) (all []port.Harm) {
 	for _, g := range t.Set {
-		for _, h := range slices.Concat(hiddenLineHarms(w, t, g), sshdHarms(w, t, g), grubHarms(w, t, g), hostFileHarms(w, t, g)) {
+		for _, h := range slices.Concat(hiddenLineHarms(w, t, g), sshdHarms(w, t, g), oldSSHHarms(w, t, g), grubHarms(w, t, g), hostFileHarms(w, t, g)) {
 			h.Key = g.Key
 			all = append(all, h)
 		}

@@ -7,13 +7,11 @@ import (
 	"strings"
 
 	"golem/internal/pattern"
-	"golem/reconcilers/host"
 )
 
 var (
 	defaultKeyFiles = []string{".ssh/authorized_keys", ".ssh/authorized_keys2"}
 	quotedWord      = pattern.Of(`"([^"]*)"`)
-	majorVersion    = pattern.Of(`OpenSSH_(\d+)\.`)
 )
 
 // keyFiles returns an account's files for the words of AuthorizedKeysFile.
@@ -45,9 +43,7 @@ func (s *Server) withQuotedNames(words []string) []string {
 
 // expandsWildcards reports whether sshd expands wildcards in AuthorizedKeysFile, as OpenSSH does since 10.0.
 func (s *Server) expandsWildcards(ctx context.Context) bool {
-	out, _ := s.host.Query(ctx, host.QueryTimeout, program, "-V") // an old sshd fails, and names its version in the usage
-	version := majorVersion().FindSubmatch(slices.Concat(out.Stdout, out.Stderr))
-	return version == nil || len(version[1]) > 1
+	return !IsOlderThan(ctx, s.host, program, 10, 0)
 }
 
 // settingsOrDefaults returns a user's settings. If `sshd -T` fails, as before the first start of sshd, they admit

@@ -7,7 +7,7 @@
 //   - login.go answers whether a user can log in, and expiry.go until when.
 //   - keys.go parses the lines of authorized_keys, key_files.go finds those files, and key_rules.go judges a line.
 //   - grants.go finds the accounts that accept a public key.
-//   - session.go finds the login that runs golem.
+//   - session.go finds the login that runs golem, and version.go the version of OpenSSH.
 //
 // The package does not list the accounts of a directory service, nor see the keys that an AuthorizedKeysCommand prints.
 package sshd

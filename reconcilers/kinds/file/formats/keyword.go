@@ -14,7 +14,7 @@ var keyword = &lineFormat{
 	sameBlock: func(_ *sheet, a, b string) bool { return sameMatch(a, b) },
 	sameKey:   func(_ *sheet, a, b string) bool { return strings.EqualFold(a, b) },
 	first:     true,
-	spell:     func(s *sheet, value any, _ string) (string, error) { return spellKeyword(s.aim.key, value) },
+	spell:     func(s *sheet, value any, _ string) (string, error) { return spellKeyword(s.dialect, s.aim.key, value) },
 	fits:      fitsKeyword,
 	reads:     readsKeyword,
 	pair:      pairKeyword,
@@ -179,13 +179,13 @@ func fitsKeyword(w Wish) error {
 	if w.Value == nil && !w.Member && w.Dialect == "" {
 		return nil
 	}
-	_, err := spellKeyword("", w.Value)
+	_, err := spellKeyword(sshServer, "", w.Value)
 	return err
 }
 
 // spellKeyword encodes a keyword's value. A string is written verbatim if that is valid, and may hold several words.
 // Each member of a list becomes one word.
-func spellKeyword(key string, value any) (string, error) {
+func spellKeyword(d dialect, key string, value any) (string, error) {
 	if text, ok := value.(string); ok && commands()[strings.ToLower(key)] {
 		if strings.TrimSpace(text) != text || text == "" || text[0] == '=' {
 			return "", refuse("a command cannot be empty, or begin or end with a blank")
@@ -199,7 +199,7 @@ func spellKeyword(key string, value any) (string, error) {
 			if err != nil {
 				return "", err
 			}
-			words = append(words, quoteWord(word))
+			words = append(words, quoteWord(d, key, word))
 		}
 		return onOneLine(strings.Join(words, " "))
 	}
@@ -210,19 +210,20 @@ func spellKeyword(key string, value any) (string, error) {
 	words, end, whole := splitWords([]byte(raw))
 	isOnlyWords := whole && len(words) > 0 && end >= len(raw)
 	if !isOnlyWords || strings.TrimSpace(raw) != raw || hasUnsafeEnds(raw) {
-		raw = inQuotes(raw)
+		raw = inQuotes(d, raw)
 	}
 	return onOneLine(raw)
 }
 
 // quoteWord quotes a word unless it would be read back unchanged without quotes.
-func quoteWord(word string) string {
+func quoteWord(d dialect, key, word string) string {
 	words, end, whole := splitWords([]byte(word))
 	isOneWord := whole && end == len(word) && slices.Equal(words, []string{word})
-	if isOneWord && !hasUnsafeEnds(word) {
+	isSplitByOldSSH := d.isSSH() && strings.Contains(word, "=") && !strings.EqualFold(key, "SetEnv")
+	if isOneWord && !hasUnsafeEnds(word) && !isSplitByOldSSH {
 		return word
 	}
-	return inQuotes(word)
+	return inQuotes(d, word)
 }
 
 // hasUnsafeEnds reports whether a value starts with "=" or ends with a backslash. Without quotes, those could be read as
@@ -231,13 +232,16 @@ func hasUnsafeEnds(raw string) bool {
 	return strings.HasPrefix(raw, "=") || strings.HasSuffix(raw, `\`)
 }
 
-func inQuotes(word string) string {
+func inQuotes(d dialect, word string) string {
+	if d.isSSH() && !needsSSHEscapes().MatchString(word) {
+		return `"` + word + `"`
+	}
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, `'`, `\'`).Replace(word) + `"`
 }
 
 // readsKeyword reports whether raw has the same words as value, ignoring their quoting.
 func readsKeyword(s *sheet, raw string, value any) bool {
-	want, err := spellKeyword(s.aim.key, value)
+	want, err := spellKeyword(s.dialect, s.aim.key, value)
 	if err != nil {
 		return false
 	}

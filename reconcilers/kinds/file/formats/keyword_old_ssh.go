@@ -1,0 +1,42 @@
+package formats
+
+import (
+	"slices"
+	"strings"
+
+	"golem/internal/pattern"
+)
+
+// OpenSSH before 8.7, as in Debian 11 and RHEL 8, knows no escapes and no single quotes. It splits a bare word at "=", and its sshd
+// ends a line at any "#". golem spells a value for all versions where it can.
+
+var (
+	needsSSHEscapes = pattern.Of(`"|\\['\\]|\\$`)
+	oldSSHWord      = pattern.Of(`[^\s"]*"[^"]*"|[^\s"]+`)
+)
+
+func (d dialect) isSSH() bool { return d == sshClient || d == sshServer }
+
+// MisreadByOldSSH reports whether w is for ssh or sshd, and OpenSSH before 8.7 would read another value than a later one.
+func (w Wish) MisreadByOldSSH() bool {
+	d, _ := dialectNamed(w.Dialect)
+	if !d.isSSH() || w.Absent {
+		return false
+	}
+	key, value := w.lastName(), w.asOneWord()
+	if w.Word != "" {
+		value = []any{withoutQuotes(w.Word)}
+	}
+	raw, err := spellKeyword(d, key, value)
+	switch {
+	case err != nil:
+		return false // the edit refuses the value
+	case d == sshServer && strings.Contains(raw, "#"):
+		return true
+	case commands()[strings.ToLower(key)]:
+		return false
+	}
+	old := oldSSHWord().FindAllString(raw, -1)
+	words, _, _ := splitWords([]byte(raw))
+	return !slices.EqualFunc(old, words, func(old, word string) bool { return strings.ReplaceAll(old, `"`, "") == word })
+}

@@ -1,0 +1,32 @@
+package formats
+
+import "testing"
+
+func TestAWordIsSpelledForAllVersionsOfOpenSSHOrIsKnownToBeMisread(t *testing.T) {
+	for _, c := range []struct {
+		dialect            dialect
+		key, word, spelled string
+		isMisread          bool
+	}{
+		{sshServer, "AllowGroups", `CORP\domain users`, `"CORP\domain users"`, false},
+		{sshServer, "ChrootDirectory", "/home/o'brien", `"/home/o'brien"`, false},
+		{sshServer, "ChrootDirectory", "/a=b", `"/a=b"`, false},
+		{sshServer, "SetEnv", "A=b", "A=b", false},
+		{sshServer, "ChrootDirectory", "/a#b", "/a#b", true},
+		{sshServer, "ChrootDirectory", `a\`, `"a\\"`, true},
+		{sshClient, "IdentityFile", "/a#b", "/a#b", false},
+		{sshClient, "IdentityFile", `a"b`, `"a\"b"`, true},
+		{sshClient, "IdentityFile", `a\\b`, `"a\\\\b"`, true},
+		{redisConf, "requirepass", `a\b c#`, `"a\\b c#"`, false},
+	} {
+		if got := quoteWord(c.dialect, c.key, c.word); got != c.spelled {
+			t.Errorf("%s is spelled %s, want %s", c.word, got, c.spelled)
+		}
+		for _, w := range []Wish{{Value: []any{c.word}}, {Word: c.word}, {Word: c.word, Absent: true}} {
+			w.Dialect, w.Steps = c.dialect.grammar().Name, []Step{{Name: c.key}}
+			if got := w.MisreadByOldSSH(); got != (c.isMisread && !w.Absent) {
+				t.Errorf("%+v: misread is %t", w, got)
+			}
+		}
+	}
+}
