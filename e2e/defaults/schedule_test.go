@@ -110,13 +110,13 @@ func testATimerWithoutAStampWaitsToo(m *machine.Machine) {
 			"service \"anns\" {\n  unit  = \"brief.timer\"\n  user  = \"ann\"\n  state = \"running\"\n}\n")
 	}
 	apply := []string{"golem", "apply", "--auto-approve", "/root/other"}
-	declare("*:*:*")
-	m.Must(apply...)
-	m.Until("the jobs have run", func() bool { return m.Must("ls", "/srv/brief") == "ann\nroot\n" })
-	declare("2099-01-01")
-	m.Must(apply...)
+	// declarePassedTime declares a time between the jobs' last run and now.
 	declarePassedTime := func() string {
-		passed := strings.TrimSpace(m.Sh("sleep 1.5; rm -f /srv/brief/*; date +%T"))
+		declare("*:*:*")
+		m.Must(apply...)
+		m.Until("the jobs have run", func() bool { return m.Must("ls", "/srv/brief") == "ann\nroot\n" })
+		m.Sh("sed -i 's/OnCalendar=.*/OnCalendar=2099-01-01/' " + systems + ".timer " + anns + ".timer; systemctl daemon-reload; " + asAnn + "systemctl --user daemon-reload")
+		passed := strings.TrimSpace(m.Sh("sleep 1.5; rm /srv/brief/*; date +%T"))
 		declare(passed)
 		return passed
 	}
@@ -137,8 +137,8 @@ func testATimerWithoutAStampWaitsToo(m *machine.Machine) {
 	wantWaiting("after an apply", passed)
 
 	m.Write("/usr/local/bin/systemctl", "#!/bin/sh\n/usr/bin/systemctl \"$@\" || exit\ntest ! -e /run/systemd/system/brief.timer.d || { rm $0; kill -9 $PPID; }\n")
-	m.Must("chmod", "+x", "/usr/local/bin/systemctl")
 	passed = declarePassedTime()
+	m.Must("chmod", "+x", "/usr/local/bin/systemctl")
 	m.Run(apply...)
 	if !m.Exists("/run/systemd/system/brief.timer.d") {
 		m.T.Fatal("golem was not killed while its drop-in existed")

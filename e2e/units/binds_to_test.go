@@ -45,6 +45,11 @@ func TestAUnitThatGolemsDaemonReloadStopsRunsAgain(t *testing.T) {
 
 	// No trigger and no glyph names the instance or its dependent.
 	m.Declare(machine.NoWatch + bind("ssh", "tunnel") + ssh + bind("pool@", "broken"))
+	if machine.Suite == "bullseye" { // its daemon-reload stops no bound unit
+		m.Apply()
+		m.Is("pool@a.service active", "client.service active")
+		return
+	}
 	m.ApplyFails(3)
 	m.Is("pool@a.service active", "client.service active")
 	m.Declare(machine.NoWatch + bind("ssh", "tunnel") + ssh + bind("pool@", "vault"))
