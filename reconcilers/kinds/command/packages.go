@@ -17,6 +17,7 @@ import (
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/confine"
 	"golem/reconcilers/system/dpkg"
+	"golem/reconcilers/system/systemd"
 	"golem/reconcilers/undo/changeset"
 	"golem/reconcilers/undo/original"
 )
@@ -190,12 +191,9 @@ func (u *packageUndo) remove(ctx context.Context, w *port.World, run func(host.C
 	return nil
 }
 
-// maskedDir has a file for each unit that a package's script has masked.
-const maskedDir = "/var/lib/systemd/deb-systemd-helper-masked"
-
 // unmask unmasks the removed packages' units, as a purge would. Up to Debian 11, removing a package masks its units.
 func (u *packageUndo) unmask(ctx context.Context, w *port.World) error {
-	masked, err := w.Host.ReadDir(maskedDir)
+	masked, err := w.Host.ReadDir(systemd.PackageMasksDir)
 	if err != nil {
 		return err
 	}

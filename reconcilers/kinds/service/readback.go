@@ -32,7 +32,7 @@ func (Reconciler) ReadBack(ctx context.Context, w *port.World, r *port.Reading) 
 	if err != nil {
 		return err
 	}
-	for _, l := range without(now.Links, before.Links...) {
+	for _, l := range without(withoutPackagesMask(w, id, before, now.Links), before.Links...) {
 		r.Add(host.Quoted(l.Path), readback.StillThere)
 	}
 	for _, l := range without(linksAfterUndo(w, id, before), now.Links...) {

@@ -113,7 +113,7 @@ func undoMade(w *port.World, id string, before unitState) error {
 		return err
 	}
 	defer systemd.Invalidate(w)
-	for _, l := range notIn(now.Links, before.Links) {
+	for _, l := range notIn(withoutPackagesMask(w, id, before, now.Links), before.Links) {
 		if err := systemd.RemoveLink(w.Host, l); err != nil {
 			return err
 		}
@@ -141,12 +141,28 @@ func undoTaken(ctx context.Context, w *port.World, id string, before unitState, 
 // linksAfterUndo returns the links that a unit has after the undo of a step. If the undo of an older step has removed the
 // unit, as with its package, only the masks are left.
 func linksAfterUndo(w *port.World, id string, before unitState) []systemd.Link {
-	hadScript := before.File == "generated" && slices.ContainsFunc(before.Links, systemd.Link.OfScript)
-	hadFile := hadScript || slices.Contains([]string{"enabled", "enabled-runtime", "disabled", "static", "indirect"}, before.File)
-	if !hadFile || systemd.HasFile(w, id) {
+	if !hasLostFile(w, id, before) {
 		return before.Links
 	}
 	return slices.DeleteFunc(slices.Clone(before.Links), func(l systemd.Link) bool { return !l.IsMask() })
+}
+
+// withoutPackagesMask returns a unit's links, except for a mask that the removal of its package has made since a step.
+func withoutPackagesMask(w *port.World, id string, before unitState, links []systemd.Link) []systemd.Link {
+	if !slices.ContainsFunc(links, systemd.Link.IsMask) || !hasLostFile(w, id, before) {
+		return links
+	}
+	if n, err := w.Lstat(systemd.PackageMasksDir + "/" + id); err != nil || n.Type != host.File {
+		return links
+	}
+	return slices.DeleteFunc(slices.Clone(links), systemd.Link.IsMask)
+}
+
+// hasLostFile reports whether a unit had a file or an init script before a step, and has none now.
+func hasLostFile(w *port.World, id string, before unitState) bool {
+	hadScript := before.File == "generated" && slices.ContainsFunc(before.Links, systemd.Link.OfScript)
+	hadFile := hadScript || slices.Contains([]string{"enabled", "enabled-runtime", "disabled", "static", "indirect"}, before.File)
+	return hadFile && !systemd.HasFile(w, id)
 }
 
 // undoStop starts the units that a step stopped: the unit itself, and its related units.

@@ -17,6 +17,9 @@ var LinkDirs = []string{Dir, runDir}
 // runDir holds the units and links that last until the next boot.
 const runDir = "/run/systemd/system"
 
+// PackageMasksDir has a file for each unit that a package's script has masked, as a removal does up to Debian 11.
+const PackageMasksDir = "/var/lib/systemd/deb-systemd-helper-masked"
+
 // scriptDirs hold the links of init scripts. Enabling or disabling a unit also renames the
 // links of a script with the same name: S01ssh becomes K01ssh.
 var scriptDirs = []string{"/etc/rc0.d", "/etc/rc1.d", "/etc/rc2.d", "/etc/rc3.d", "/etc/rc4.d", "/etc/rc5.d", "/etc/rc6.d", "/etc/rcS.d"}
