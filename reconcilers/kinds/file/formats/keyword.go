@@ -14,7 +14,7 @@ var keyword = &lineFormat{
 	sameBlock: func(_ *sheet, a, b string) bool { return sameMatch(a, b) },
 	sameKey:   func(_ *sheet, a, b string) bool { return strings.EqualFold(a, b) },
 	first:     true,
-	spell:     func(s *sheet, value any, _ string) (string, error) { return spellKeyword(s.dialect, s.aim.key, value) },
+	spell:     func(s *sheet, value any, _ string) (string, error) { return spellKeyword(s.aim, value) },
 	fits:      fitsKeyword,
 	reads:     readsKeyword,
 	pair:      pairKeyword,
@@ -47,6 +47,7 @@ func aimKeyword(w Wish) (target, error) {
 		return t, refuse("%s opens a block and has no value of its own; name the block and a key in it", quote(t.key))
 	}
 	t.last = w.Dialect == redisConf.grammar().Name && !redisAdding()[strings.ToLower(t.key)]
+	t.isSSH = w.Dialect == sshClient.grammar().Name || w.Dialect == sshServer.grammar().Name
 	return t, nil
 }
 
@@ -179,14 +180,14 @@ func fitsKeyword(w Wish) error {
 	if w.Value == nil && !w.Member && w.Dialect == "" {
 		return nil
 	}
-	_, err := spellKeyword(sshServer, "", w.Value)
+	_, err := spellKeyword(target{}, w.Value)
 	return err
 }
 
 // spellKeyword encodes a keyword's value. A string is written verbatim if that is valid, and may hold several words.
 // Each member of a list becomes one word.
-func spellKeyword(d dialect, key string, value any) (string, error) {
-	if text, ok := value.(string); ok && commands()[strings.ToLower(key)] {
+func spellKeyword(t target, value any) (string, error) {
+	if text, ok := value.(string); ok && commands()[strings.ToLower(t.key)] {
 		if strings.TrimSpace(text) != text || text == "" || text[0] == '=' {
 			return "", refuse("a command cannot be empty, or begin or end with a blank")
 		}
@@ -199,7 +200,7 @@ func spellKeyword(d dialect, key string, value any) (string, error) {
 			if err != nil {
 				return "", err
 			}
-			words = append(words, quoteWord(d, key, word))
+			words = append(words, quoteWord(t, word))
 		}
 		return onOneLine(strings.Join(words, " "))
 	}
@@ -210,20 +211,20 @@ func spellKeyword(d dialect, key string, value any) (string, error) {
 	words, end, whole := splitWords([]byte(raw))
 	isOnlyWords := whole && len(words) > 0 && end >= len(raw)
 	if !isOnlyWords || strings.TrimSpace(raw) != raw || hasUnsafeEnds(raw) {
-		raw = inQuotes(d, raw)
+		raw = inQuotes(t, raw)
 	}
 	return onOneLine(raw)
 }
 
 // quoteWord quotes a word unless it would be read back unchanged without quotes.
-func quoteWord(d dialect, key, word string) string {
+func quoteWord(t target, word string) string {
 	words, end, whole := splitWords([]byte(word))
 	isOneWord := whole && end == len(word) && slices.Equal(words, []string{word})
-	isSplitByOldSSH := d.isSSH() && strings.Contains(word, "=") && !strings.EqualFold(key, "SetEnv")
+	isSplitByOldSSH := t.isSSH && strings.Contains(word, "=") && !strings.EqualFold(t.key, "SetEnv")
 	if isOneWord && !hasUnsafeEnds(word) && !isSplitByOldSSH {
 		return word
 	}
-	return inQuotes(d, word)
+	return inQuotes(t, word)
 }
 
 // hasUnsafeEnds reports whether a value starts with "=" or ends with a backslash. Without quotes, those could be read as
@@ -232,8 +233,8 @@ func hasUnsafeEnds(raw string) bool {
 	return strings.HasPrefix(raw, "=") || strings.HasSuffix(raw, `\`)
 }
 
-func inQuotes(d dialect, word string) string {
-	if d.isSSH() && !needsSSHEscapes().MatchString(word) {
+func inQuotes(t target, word string) string {
+	if t.isSSH && !needsSSHEscapes().MatchString(word) {
 		return `"` + word + `"`
 	}
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, `'`, `\'`).Replace(word) + `"`
@@ -241,7 +242,7 @@ func inQuotes(d dialect, word string) string {
 
 // readsKeyword reports whether raw has the same words as value, ignoring their quoting.
 func readsKeyword(s *sheet, raw string, value any) bool {
-	want, err := spellKeyword(s.dialect, s.aim.key, value)
+	want, err := spellKeyword(s.aim, value)
 	if err != nil {
 		return false
 	}

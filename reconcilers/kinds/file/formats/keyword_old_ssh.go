@@ -15,25 +15,23 @@ var (
 	oldSSHWord      = pattern.Of(`[^\s"]*"[^"]*"|[^\s"]+`)
 )
 
-func (d dialect) isSSH() bool { return d == sshClient || d == sshServer }
-
 // MisreadByOldSSH reports whether w is for ssh or sshd, and OpenSSH before 8.7 would read another value than a later one.
 func (w Wish) MisreadByOldSSH() bool {
-	d, _ := dialectNamed(w.Dialect)
-	if !d.isSSH() || w.Absent {
+	t, err := aimKeyword(w)
+	if err != nil || !t.isSSH || w.Absent {
 		return false
 	}
-	key, value := w.lastName(), w.asOneWord()
+	value := w.asOneWord()
 	if w.Word != "" {
 		value = []any{withoutQuotes(w.Word)}
 	}
-	raw, err := spellKeyword(d, key, value)
+	raw, err := spellKeyword(t, value)
 	switch {
 	case err != nil:
 		return false // the edit refuses the value
-	case d == sshServer && strings.Contains(raw, "#"):
+	case w.Dialect == sshServer.grammar().Name && strings.Contains(raw, "#"):
 		return true
-	case commands()[strings.ToLower(key)]:
+	case commands()[strings.ToLower(t.key)]:
 		return false
 	}
 	old := oldSSHWord().FindAllString(raw, -1)

@@ -1,6 +1,9 @@
 package formats
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestAWordIsSpelledForAllVersionsOfOpenSSHOrIsKnownToBeMisread(t *testing.T) {
 	for _, c := range []struct {
@@ -19,11 +22,15 @@ func TestAWordIsSpelledForAllVersionsOfOpenSSHOrIsKnownToBeMisread(t *testing.T)
 		{sshClient, "IdentityFile", `a\\b`, `"a\\\\b"`, true},
 		{redisConf, "requirepass", `a\b c#`, `"a\\b c#"`, false},
 	} {
-		if got := quoteWord(c.dialect, c.key, c.word); got != c.spelled {
-			t.Errorf("%s is spelled %s, want %s", c.word, got, c.spelled)
-		}
 		for _, w := range []Wish{{Value: []any{c.word}}, {Word: c.word}, {Word: c.word, Absent: true}} {
 			w.Dialect, w.Steps = c.dialect.grammar().Name, []Step{{Name: c.key}}
+			editor, _ := EditorOf("keyword")
+			text, _, err := editor.Apply([]byte(c.key+" old\n"), w)
+			isRefused := w.Word != "" && !w.Absent && strings.Trim(c.spelled, `"`) != c.word // only a value may have escapes
+			isWritten := strings.Contains(string(text), " "+c.spelled+"\n")
+			if (err != nil) != isRefused || isWritten == (w.Absent || isRefused) {
+				t.Errorf("%+v gives %q, %v; the word is spelled %s", w, text, err, c.spelled)
+			}
 			if got := w.MisreadByOldSSH(); got != (c.isMisread && !w.Absent) {
 				t.Errorf("%+v: misread is %t", w, got)
 			}

@@ -99,6 +99,7 @@ type target struct {
 	last       bool  // if the key is repeated, its last line takes effect, even in a format where the first normally does
 	anySection bool  // the key counts in every section, as in php.ini
 	synonyms   bool  // the key's other names count too, as in smb.conf
+	isSSH      bool  // the keyword is one of ssh or sshd
 	// dialect is the declared or recorded dialect, or nil to detect it.
 	dialect *dialect
 }

@@ -118,7 +118,7 @@ func (d *lineFormat) decode(s *sheet, raw string) (string, bool) {
 func (v wordRow) spell(d *lineFormat, s *sheet, word string) (string, error) {
 	switch {
 	case d == keyword:
-		return quoteWord(s.dialect, s.aim.key, withoutQuotes(word)), nil
+		return quoteWord(s.aim, withoutQuotes(word)), nil
 	case v.isInner && strings.ContainsAny(word, " \"'\\"): // refused below
 	case v.isDecoded || isPlain(word):
 		return s.dialect.grammar().inList(s.aim.key, word), nil
