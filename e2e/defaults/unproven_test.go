@@ -16,15 +16,15 @@ const (
 	redisTypo = "1,5gb"
 )
 
-func redisHost(t *testing.T) *machine.Machine {
+// redisHost has a redis that includes the files of redisDir. Debian 11's redis knows no pattern, so there it includes those of some leaves.
+func redisHost(t *testing.T, leaves ...string) *machine.Machine {
 	m := serversHost(t, "redis-server")
-	included := redisDir + "*.conf"
-	if machine.Suite == "bullseye" { // Redis 6 includes no pattern
-		m.Write("/etc/systemd/system/redis-server.service.d/join.conf", "[Service]\nExecStartPre=+/bin/sh -c 'cat "+included+" >/run/redis.conf; chmod 644 /run/redis.conf'\n")
-		m.Must("systemctl", "daemon-reload")
-		included = "/run/redis.conf"
+	m.Must("mkdir", redisDir)
+	if machine.Suite == "bullseye" {
+		m.Sh("for leaf in " + strings.Join(leaves, " ") + "; do touch " + redisDir + "$leaf.conf; echo include " + redisDir + "$leaf.conf; done >>/etc/redis/redis.conf")
+	} else {
+		m.Sh("echo 'include " + redisDir + "*.conf' >>/etc/redis/redis.conf")
 	}
-	m.Sh("mkdir " + redisDir + "; echo 'include " + included + "' >>/etc/redis/redis.conf")
 	return m
 }
 
@@ -41,7 +41,7 @@ func wantMemory(m *machine.Machine, megabytes int, when string) {
 
 func TestAChangeIsUnprovenUntilItsTriggerHasPassed(t *testing.T) {
 	t.Parallel()
-	m, version := redisHost(t), 0
+	m, version := redisHost(t, "mem"), 0
 	running := service("redis-server", "restart", "/etc/redis")
 	declare := func(size, unit string) {
 		version++
@@ -92,7 +92,7 @@ func TestAChangeIsUnprovenUntilItsTriggerHasPassed(t *testing.T) {
 
 func TestATriggerIsNotLostOnAUnitThatIsStarting(t *testing.T) {
 	t.Parallel()
-	m := redisHost(t)
+	m := redisHost(t, "mem")
 	declare := func(size string) {
 		m.Declare("policy {\n  retry { max_attempts = 1 }\n}\n" + memoryLeaf("mem", size) + leaf("unit", `service "redis-server" { restart_on = ["/etc/redis"] }`+"\n"))
 	}
@@ -123,7 +123,7 @@ func TestATriggerIsNotLostOnAUnitThatIsStarting(t *testing.T) {
 
 func TestARecoveryAfterARebootBringsTheServiceBack(t *testing.T) {
 	t.Parallel()
-	m := redisHost(t)
+	m := redisHost(t, "a", "b", "c")
 	declare := func(first, second, third string) {
 		m.Declare(memoryLeaf("a", first) + memoryLeaf("b", second) + memoryLeaf("c", third) + leaf("unit", `service "redis-server" { restart_on = ["/etc/redis"] }`+"\n"))
 	}
@@ -146,7 +146,11 @@ func TestARecoveryAfterARebootBringsTheServiceBack(t *testing.T) {
 func TestATypoInOneOfThirtyLeavesCostsFewRestarts(t *testing.T) {
 	t.Parallel()
 	const leaves, sick = 30, 7
-	m, unit := redisHost(t), service("redis-server", "restart", "/etc/redis")
+	var names []string
+	for i := range leaves {
+		names = append(names, fmt.Sprintf("m%02d", i))
+	}
+	m, unit := redisHost(t, names...), service("redis-server", "restart", "/etc/redis")
 	m.Write("/usr/local/bin/systemctl", "#!/bin/sh\ncase $* in *start\\ --\\ redis*) echo \"$*\" >>/run/starts;; esac\nexec /usr/bin/systemctl \"$@\"\n")
 	m.Must("chmod", "+x", "/usr/local/bin/systemctl")
 	for round, isInEachLeaf := range []bool{false, true} {
