@@ -25,7 +25,8 @@ listen sites
 	bind :443 ssl crt /srv/balancer.pem
 	option forwardfor
 	http-request del-header X-Forwarded-For
-	http-request set-header X-Forwarded-Proto %[ssl_fc,iif(https,http)]
+	http-request set-header X-Forwarded-Proto https if { ssl_fc }
+	http-request set-header X-Forwarded-Proto http unless { ssl_fc }
 	server nginx 127.0.0.1:80 source 127.0.0.5
 listen careless
 	bind :81
