@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"golem/e2e/internal/harness"
+	"golem/e2e/internal/machine"
 	"golem/e2e/steady"
 )
 
@@ -51,6 +52,10 @@ CREATE TRIGGER %[5]s BEFORE INSERT ON %[1]s FOR EACH ROW EXECUTE FUNCTION %[3]s(
 CREATE FUNCTION %[3]s() RETURNS int RETURN 1; CREATE VIEW %[4]s AS SELECT %[2]s FROM %[1]s;
 SET sql_mode = NO_BACKSLASH_ESCAPES; CREATE TRIGGER %[5]s BEFORE INSERT ON %[1]s FOR EACH ROW SET NEW.%[2]s = '\'; SET sql_mode = DEFAULT;
 `)
+	if h.engine != "postgresql" && machine.Suite == "bullseye" {
+		h.T.Log("the views are left out: the mariadb-dump of Debian 11 fails on those with drawn names")
+		creation = strings.Replace(creation, "CREATE VIEW %[4]s AS SELECT %[2]s FROM %[1]s;", "", 1)
+	}
 	var script strings.Builder
 	for table := range 8 {
 		var names []any

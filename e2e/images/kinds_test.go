@@ -143,6 +143,9 @@ func TestADestroyAfterTheFirstBootIsAsExactAsOnABootedHost(t *testing.T) {
 		t.Error("the destroy has stopped sshd")
 	}
 	isOutsideEtcAndSrv := func(line string) bool { return !strings.Contains(line, "/etc/") && !strings.Contains(line, "/srv/") }
+	if machine.Suite == "bullseye" {
+		image.Must("rm", "/etc/mtab") // its boot has made this link
+	}
 	same(t, "the image", slices.DeleteFunc(files, isOutsideEtcAndSrv), slices.DeleteFunc(image.Paths(), isOutsideEtcAndSrv))
 }
 
