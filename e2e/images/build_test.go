@@ -50,6 +50,7 @@ var ownToEachHost = []string{
 	"/run", "/etc/machine-id", "/var/lib/dbus/machine-id", "/etc/ssl/private", "/etc/ssl/certs", "/etc/certificates/*/self-signed/*",
 	"/etc/shadow", "/opt/app/shop/env", "/opt/app/shop/releases", "/opt/app/shop/current", "/opt/app/shop/next", "/opt/app/shop/history",
 	"/opt/app/shop/migrated", "/srv/shop/.git", "/srv/code", "/var/backups/repository", "/var/lib/golem-restic", "/var/cache/golem-restic",
+	"/usr/lib/python3.9/__pycache__", "/usr/lib/python3.9/*/__pycache__", // Debian 11's Python compiles one source to different bytes
 }
 
 // comparablePrint is a host's fingerprint without times and ownToEachHost.

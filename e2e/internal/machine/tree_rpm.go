@@ -60,6 +60,10 @@ func (el EL) tree() (string, error) {
 	base, err := BaseTree()
 	if el == EL10 {
 		name, suite, script = "rpm-trixie", "trixie", installDnf+unpackRealKeys
+	} else if Suite == "bullseye" { // it has no dnf-plugins-core
+		suite = "bookworm"
+	}
+	if el == EL10 || suite != Suite {
 		base, err = CachedOver(suite, func(_, tree string) error { return makeTreeOf(suite, tree, nil) })
 	}
 	if err != nil {
