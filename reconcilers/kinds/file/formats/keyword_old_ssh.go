@@ -1,18 +1,18 @@
 package formats
 
 import (
+	"regexp"
 	"slices"
 	"strings"
-
-	"golem/internal/pattern"
+	"sync"
 )
 
 // OpenSSH before 8.7, as in Debian 11 and RHEL 8, knows no escapes and no single quotes. It splits a bare word at "=", and its sshd
 // ends a line at any "#". golem spells a value for all versions where it can.
 
 var (
-	needsSSHEscapes = pattern.Of(`"|\\['\\]|\\$`)
-	oldSSHWord      = pattern.Of(`[^\s"]*"[^"]*"|[^\s"]+`)
+	needsSSHEscapes = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`"|\\['\\]|\\$`) })
+	oldSSHWord      = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[^\s"]*"[^"]*"|[^\s"]+`) })
 )
 
 // MisreadByOldSSH reports whether w is for ssh or sshd, and OpenSSH before 8.7 would read another value than a later one.
