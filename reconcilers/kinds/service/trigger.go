@@ -48,7 +48,7 @@ func foretell(ctx context.Context, w *port.World, g *scrolls.Glyph, resource, ac
 		return effect, err
 	case leaves(w, g):
 		return nil, nil
-	case u == nil || !u.Known() || (u.HasQueuedStart() && !u.Retries()):
+	case u == nil || !u.Known() || isInFirstStart(u):
 		effect.Reason = port.IfRunning
 		return effect, nil
 	case u.Active == "failed" && argumentsOf(g.Attrs).state == "running":
@@ -62,6 +62,9 @@ func foretell(ctx context.Context, w *port.World, g *scrolls.Glyph, resource, ac
 	effect.Do, effect.Reason, effect.Along = "restart", "it went down in an earlier run", down[1:]
 	return effect, nil
 }
+
+// isInFirstStart reports whether systemd is starting a unit that has not failed yet.
+func isInFirstStart(u *systemd.Unit) bool { return u.HasQueuedStart() && !u.Retries() }
 
 // triggeredWith lists the running services that systemd restarts or reloads together with a unit.
 func triggeredWith(ctx context.Context, w *port.World, u *systemd.Unit, action string) (along []string, err error) {

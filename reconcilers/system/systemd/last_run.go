@@ -14,7 +14,7 @@ import (
 // Newer versions of systemd keep a timer's last run in memory over a restart, and only a stamp replaces that time. So a timer
 // without a stamp is made persistent for one restart, by a drop-in that also keeps its old calendar (docs/design/safe-defaults.md).
 
-// stampDropIn returns the path of that drop-in. Its name sorts after those of the timer's own drop-ins.
+// stampDropIn returns the path of the drop-in that makes a timer persistent. The name sorts after the timer's own drop-ins.
 func (m *Manager) stampDropIn(timer string) string {
 	dir := runDir
 	if m != System {
@@ -57,7 +57,7 @@ func (m *Manager) restartWithStamp(ctx context.Context, w *port.World, timer str
 	return errors.Join(m.restartTimer(ctx, w, timer), m.changeFile(ctx, w, "", "rm", "-f", "--", m.stampOf(timer)))
 }
 
-// writeFile writes a file of the manager, and creates its directories.
+// writeFile writes a stamp or a drop-in as the manager's user, and creates the missing directories.
 func (m *Manager) writeFile(ctx context.Context, w *port.World, file, text string) error {
 	if err := m.changeFile(ctx, w, "", "mkdir", "-p", "--", path.Dir(file)); err != nil {
 		return err

@@ -56,7 +56,7 @@ func (m *Manager) renewStamp(ctx context.Context, w *port.World, timer string) e
 	return m.changeFile(ctx, w, "", "touch", "-c", "--", m.stampOf(timer))
 }
 
-// changeFile runs a command that changes a file of the manager. A user's file is changed with only that user's permissions.
+// changeFile runs a command that changes a stamp or a drop-in. For a user's systemd, the command runs as that user.
 func (m *Manager) changeFile(ctx context.Context, w *port.World, input string, argv ...string) error {
 	_, err := w.Host.Do(ctx, host.Command{Argv: argv, Stdin: []byte(input), As: m.As, Dir: "/", DefaultUmask: true, Changes: true, Timeout: w.Timeout})
 	return err
@@ -90,7 +90,8 @@ func (m *Manager) holdRescheduledJobs(ctx context.Context, w *port.World, timers
 	return m.replaceLastRuns(context.WithoutCancel(ctx), w, stampless)
 }
 
-// restartTimer restarts a timer if it runs. Without a reset, a few quick changes would reach its start limit, and leave it off.
+// restartTimer restarts a timer if it runs. It first resets the timer's count of starts, or a few quick
+// changes would reach systemd's start limit, and leave the timer off.
 func (m *Manager) restartTimer(ctx context.Context, w *port.World, timer string) error {
 	if err := m.clearStartLimit(ctx, w, timer); err != nil {
 		return err

@@ -16,14 +16,15 @@ func (u *Unit) HasQueuedStart() bool {
 
 // Retries reports whether systemd is starting a unit again that has ended by itself. Unlike Loops, it holds during each new try too.
 func (u *Unit) Retries() bool {
-	isOnItsWay := u.Job != "" || u.Changing()
-	return u.Loops() || (u.Restarts > 0 && isOnItsWay && !u.Running())
+	isOnItsWayUp := !u.Running() && (u.Job != "" || u.Changing())
+	return u.Loops() || (u.Restarts > 0 && isOnItsWayUp)
 }
 
 // AwaitStart waits until a daemon has ended the start that it is in, and returns its new state. That start may have read the files
 // before golem changed them. AwaitStart does not wait for a unit in a restart loop, or for the unit that golem runs in.
 func AwaitStart(ctx context.Context, w *port.World, u *Unit) (_ *Unit, err error) {
-	for waited := time.Duration(0); err == nil && u.IsStartingDaemon() && !u.Retries() && u.ID != System.OwnService(w.Host); {
+	isWorthWaiting := func() bool { return u.isStartingDaemon() && !u.Retries() && u.ID != System.OwnService(w.Host) }
+	for waited := time.Duration(0); err == nil && isWorthWaiting(); {
 		if waited >= w.Timeout {
 			return nil, Final(Explain(ctx, w, "restart", u.ID, fmt.Errorf("it is still starting after %s", w.Timeout)))
 		}
@@ -39,8 +40,8 @@ func AwaitStart(ctx context.Context, w *port.World, u *Unit) (_ *Unit, err error
 	return u, err
 }
 
-// IsStartingDaemon reports whether a service that is meant to stay up has begun its start, and is not ready yet.
-func (u *Unit) IsStartingDaemon() bool {
+// isStartingDaemon reports whether a service that is meant to stay up has begun its start, and is not ready yet.
+func (u *Unit) isStartingDaemon() bool {
 	return u.Active == "activating" && u.Suffix() == "service" && u.Type != "oneshot"
 }
 
