@@ -97,6 +97,8 @@ func TestAFullRepositoryTakesBackupsAgainWithALowerKeepSnapshots(t *testing.T) {
 	m.Apply()
 	m.Sh(strings.Repeat(newData+"; golem-restic run; ", 2) + newData)
 	resticRefuses(m, "lower keep_snapshots", "run")
+	// If golem's kill comes while restic writes, the unfinished pack has the rest of the disk.
+	m.Sh("! cat /dev/zero >/mnt/store/prod/data/00/$(printf %064d 0)-tmp-1")
 	harness.Says(t, m.Must("golem-restic", "expire"), "0 snapshots expired. The repository has 2.")
 	declareWithBackup(m, datasetLeaf("d"), "keep_snapshots = 1")
 	m.Apply()

@@ -77,6 +77,9 @@ func (c *Client) Forget(ctx context.Context, list series.List) error {
 // Prune deletes the data that no snapshot uses. If the repository is full, it first deletes whole packs, which needs no room.
 // restic 0.11 lacks --max-repack-size, and so gets only the plain prune.
 func (c *Client) Prune(ctx context.Context, isFull bool) error {
+	if err := c.removeUnfinishedPacks(ctx); err != nil {
+		return err
+	}
 	v, err := c.version(ctx)
 	if err != nil {
 		return err
