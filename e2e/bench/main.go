@@ -56,8 +56,12 @@ func timed(env []string, argv ...string) (run, error) {
 	if err := cmd.Run(); err != nil {
 		return run{}, fmt.Errorf("%s: %w\n%.2000s", strings.Join(argv, " "), err, &said)
 	}
-	used := cmd.ProcessState.SysUsage().(*syscall.Rusage)
-	return run{cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), used.Maxrss << 10, used.Inblock * 512}, nil
+	return runOf(cmd.ProcessState), nil
+}
+
+func runOf(ended *os.ProcessState) run {
+	used := ended.SysUsage().(*syscall.Rusage)
+	return run{ended.UserTime() + ended.SystemTime(), used.Maxrss << 10, used.Inblock * 512}
 }
 
 // runs are those of the same work.

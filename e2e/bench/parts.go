@@ -48,6 +48,7 @@ func allParts(golem string) []part {
 		{"compose", composeTable},
 		{"checkpoint", hasNoWatch(checkpointTable)},
 		{"load", hasNoWatch(func() (string, error) { return loadTable(golem) })},
+		{"refusals", hasNoWatch(func() (string, error) { return refusalsTable(golem) })},
 		{"triggers", hasNoWatch(triggersTable)},
 		{"sandbox", sandboxTable},
 		{"image", hasNoWatch(imageTable)},

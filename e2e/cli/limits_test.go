@@ -18,9 +18,15 @@ type pastLimit struct {
 	names  string // how the refusal names the input
 }
 
-// limitsPrelude caps each process at 1 GiB and ten processor seconds. It defines the commands of the scripts.
-const limitsPrelude = `ulimit -d 1048576; ulimit -t 10
-golem() { "$GOLEM" "$@"; }
+const (
+	memoryCap = "ulimit -d 1048576\n"
+	// timeCap ends a golem that reads on past a limit. Input that has to fill the memory first takes seconds, which differ
+	// severalfold between machines, so make bench BENCH=refusals measures those.
+	timeCap = "ulimit -t 10\n"
+)
+
+// limitsPrelude defines the commands of the scripts.
+const limitsPrelude = `golem() { "$GOLEM" "$@"; }
 plan() { golem --root tree --state state/planroom.db plan "$@"; }
 repeat() { yes "$2" | head -n "$1" | tr -d '\n'; }
 content() { printf 'file "/a" {\n content = jsonencode(%s)\n}\n' "$1" >site.hcl; }
@@ -31,6 +37,8 @@ content 1
 `
 
 const entryScroll = `printf 'entry "e" {\n path = "/a.yaml"\n key = "b"\n value = 1\n}\n' >site.hcl; plan site.hcl`
+
+const memoryShare = "that memory, as a share of `ulimit -d`"
 
 var pastLimits = map[string]pastLimit{
 	"a file of a scroll":             {`huge site.hcl; plan site.hcl`, "site.hcl"},
@@ -44,7 +52,7 @@ var pastLimits = map[string]pastLimit{
 		`ansible false; mkdir -p group_vars/all; huge group_vars/all/a.yml; golem --inventory hosts.ini hosts`, "group_vars/all/a.yml",
 	},
 	"the output of `ansible-inventory`": {`ansible 'exec yes'; golem --inventory hosts.ini hosts`, "hosts.ini"},
-	"that memory, as a share of `ulimit -d`": {
+	memoryShare: {
 		`yes -- '- 1' | head -c 24000000 >a; content 'yamldecode(file("a"))'; plan site.hcl`, `yamldecode(file("a"))`,
 	},
 	"a value": {
@@ -99,7 +107,11 @@ func TestEachInputPastItsLimitIsRefusedAsTheReferenceSays(t *testing.T) {
 		input, figure := row[1], row[2]
 		t.Run(input, func(t *testing.T) {
 			if past, ok := pastLimits[input]; ok {
-				past.wantRefusal(t, figure)
+				caps := memoryCap
+				if input != memoryShare {
+					caps += timeCap
+				}
+				past.wantRefusal(t, caps, figure)
 				return
 			}
 			declared := declaredLimits[input]
@@ -129,15 +141,15 @@ func TestInputThatOutgrowsTheMemoryCapIsRefusedByName(t *testing.T) {
 			`ansible 'echo {}'; mkdir group_vars; echo "v: [$(repeat 12000000 1,)1]" >group_vars/all; golem --inventory hosts.ini hosts`, "inventory hosts.ini",
 		},
 	} {
-		t.Run(name, func(t *testing.T) { past.wantRefusal(t, "682 MiB") })
+		t.Run(name, func(t *testing.T) { past.wantRefusal(t, memoryCap, "682 MiB") })
 	}
 }
 
-func (p pastLimit) wantRefusal(t *testing.T, figure string) {
+func (p pastLimit) wantRefusal(t *testing.T, caps, figure string) {
 	b := harness.NewBox(t)
 	golem, err := harness.Binary()
 	b.Must(err)
-	cmd := exec.Command("sh", "-c", limitsPrelude+p.script)
+	cmd := exec.Command("sh", "-c", caps+limitsPrelude+p.script)
 	cmd.Dir, cmd.Env = b.Dir, []string{"PATH=" + os.Getenv("PATH"), "HOME=" + b.Dir, "GOLEM=" + golem}
 	a := b.Finish(cmd)
 	said := strings.Join(strings.Fields(a.Stdout+a.Stderr), " ")
