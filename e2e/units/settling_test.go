@@ -68,11 +68,13 @@ func TestTheWatchOfAKnownServerEndsOnceItHasSettled(t *testing.T) {
 	h.declare(`stays_up = "1s"`, site(8001, "one"), "")
 	if said, _ := h.run(0, "apply"); strings.Contains(h.Read("/root/calls"), "--sync") || !strings.Contains(said, "opened 8001/tcp") {
 		t.Errorf("golem has sampled nginx, or names no port:\n%s", said)
+	} else if strings.Contains(said, "or is stable") {
+		t.Errorf("golem announces an early end:\n%s", said)
 	}
 
 	t.Log("a change, its check, a rollback and an undo end early, and the report has the ports")
 	h.declare("", site(8002, "two"), check(8002, "two"))
-	endsEarly(0, "apply", "opened 8002/tcp", "closed 8001/tcp")
+	endsEarly(0, "apply", "opened 8002/tcp", "closed 8001/tcp", "has stayed up for 3s, or is stable")
 	h.declare("", site(8003, "three"), "")
 	endsEarly(0, "apply")
 	endsEarly(0, "rollback", "opened 8002/tcp")

@@ -124,9 +124,16 @@ func (m *Manager) await(
 
 // AnnounceWatch shows that golem waits for units to stay up, until end is called.
 func (m *Manager) AnnounceWatch(w *port.World, units []port.StartedUnit) (end func()) {
-	have := map[bool]string{true: "has", false: "have"}[len(units) == 1]
+	have, are := "have", "are"
+	if len(units) == 1 {
+		have, are = "has", "is"
+	}
 	long := strings.Replace(w.UpTime.String(), "m0s", "m", 1)
-	return w.Host.Waiting(fmt.Sprintf("until %s %s stayed up for %s", m.Label(someOf(idsOf(units))), have, long))
+	text := fmt.Sprintf("until %s %s stayed up for %s", m.Label(someOf(idsOf(units))), have, long)
+	if m.mayEndEarly(w) {
+		text += ", or " + are + " stable"
+	}
+	return w.Host.Waiting(text)
 }
 
 // LookAtGroups asks once about groups of watched system units, and calls down for the first unit of each group that has
