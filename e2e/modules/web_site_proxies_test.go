@@ -22,9 +22,18 @@ server {
 }
 `
 
+// bootForTrustedProxies boots a host whose nginx has the directive geo, which Debian 11's nginx-light lacks.
+func bootForTrustedProxies(t *testing.T) *machine.Machine {
+	t.Helper()
+	if machine.Suite == "bullseye" {
+		return machine.ServerHost(t)
+	}
+	return machine.Boot(t)
+}
+
 func TestASiteBelievesOnlyItsTrustedProxies(t *testing.T) {
 	t.Parallel()
-	m := machine.Boot(t)
+	m := bootForTrustedProxies(t)
 	client := m.Client()
 	m.Write("/etc/nginx/conf.d/0-application.conf", secureApplication)
 	m.Write("/srv/www/docs/index.html", "the docs")

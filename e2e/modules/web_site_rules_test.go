@@ -35,7 +35,7 @@ func siteRule(t *testing.T, m *machine.Machine, name string, test func(t *testin
 
 func TestSites(t *testing.T) {
 	t.Parallel()
-	m := machine.Boot(t)
+	m := bootForTrustedProxies(t)
 	m.Write("/etc/nginx/conf.d/0-application.conf", echoApplication)
 	for _, name := range []string{"/srv/media/a.txt", "/srv/media/.env", "/srv/secret"} {
 		m.Write(name, "the text of "+name)
