@@ -1,6 +1,7 @@
 package rpm
 
 import (
+	"path"
 	"strings"
 	"testing"
 
@@ -52,10 +53,18 @@ func TestOneExampleAppliesWithAptAndWithDnfAndATypoIsRolledBackOnBoth(t *testing
 	wantText(debian, failingText(debian, 1, `dnf "nginx" {}`), "Declare the package with the kind apt")
 	applyExampleAndATypo(debian, "apt:nginx", "debian")
 
-	nginx := debian.Read("/usr/sbin/nginx")
+	files := map[string]string{"/root/nginx": debian.Read("/usr/sbin/nginx")}
+	if machine.Suite == "bullseye" { // the hosts with rpm are newer, and lack these libraries of its nginx
+		for library := range strings.FieldsSeq(debian.Sh(`realpath $(ldd /usr/sbin/nginx | grep -oE '/\S*/lib(pcre|ssl|crypto)\.\S*')`)) {
+			files["/usr/local/lib/"+path.Base(library)] = debian.Read(library)
+		}
+	}
 	debian.Cut()
 	machine.OnEachRPMHost(t, func(t *testing.T, m *machine.Machine) {
-		m.Write("/root/nginx", nginx)
+		for name, content := range files {
+			m.Write(name, content)
+		}
+		m.Must("ldconfig")
 		testExampleWithDnf(t, m)
 	})
 }

@@ -45,6 +45,9 @@ func TestARepairAfterAServerRewroteItsFileKeepsTheOriginal(t *testing.T) {
 	m.Sh(`export REDISCLI_AUTH=from-the-scroll
 redis-cli config set maxmemory 256mb; redis-cli config set timeout 77; redis-cli config rewrite
 sed -i 's/^databases 16/databases 4/' ` + redisConf + `; systemctl disable redis-server 2>&1`)
+	if machine.Suite == "bullseye" { // Redis 6.0 does not quote the password
+		m.Must("sed", "-i", `s/^requirepass \(.*\)/requirepass "\1"/`, redisConf)
+	}
 	harness.SaysAll(t, m.Read(redisConf), `requirepass "from-the-scroll"`, "maxmemory 256mb")
 	harness.Says(t, m.Apply().Stdout, "4 repaired")
 	m.Settled()
