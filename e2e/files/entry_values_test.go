@@ -34,6 +34,8 @@ type valueReader struct {
 	prefix string
 	// cannot are the texts that the program's files cannot hold: the plan says so.
 	cannot []string
+	// misreadOnDebian11 are the texts that only a later version of the program reads rightly: the plan refuses them there.
+	misreadOnDebian11 []string
 	// otherwise are texts that mean something else to the program, whatever is done.
 	otherwise []string
 	read      func(m *machine.Machine, path string) []string
@@ -134,8 +136,8 @@ print(json.dumps([p.get("sshd", "v%%d" %% i, fallback="none") for i in range(%d)
 	{
 		name: "ssh", path: "/root/.ssh/config", text: "# all\nHost *\n\tCompression yes\n", word: true,
 		key:       func(i int) string { return fmt.Sprintf("key = [\"Host v%d\", \"BindInterface\"]", i) },
-		otherwise: []string{""},
-		read:      eachAsked(`ssh -G -F "$1" "v$i" | sed -n "s/^bindinterface //p"`),
+		otherwise: []string{""}, misreadOnDebian11: []string{`say "hi"`, `C:\temp\new\\`},
+		read: eachAsked(`ssh -G -F "$1" "v$i" | sed -n "s/^bindinterface //p"`),
 	},
 	{
 		name: "a shell", path: "/etc/default/texts", text: "# sourced\nA=1\n", key: func(i int) string { return fmt.Sprintf("key = \"v%d\"", i) },
@@ -181,6 +183,9 @@ func testTextsStayTexts(t *testing.T, m *machine.Machine) {
 			case slices.Contains(r.cannot, text):
 				refused.WriteString(block)
 				cannot++
+			case machine.Suite == "bullseye" && slices.Contains(r.misreadOnDebian11, text):
+				m.Declare(readersAreAsked + block)
+				harness.Says(t, m.Golem(1, "plan", machine.Site).Stderr, "would read another value")
 			case !slices.Contains(r.otherwise, text):
 				scroll.WriteString(block)
 			}
