@@ -92,7 +92,7 @@ func (pl *planner) startsLater(res *resource) bool {
 		return false
 	}
 	u := systemd.Cached(pl.World, res.name)
-	return u != nil && u.Active == "failed" && slices.ContainsFunc(pl.plan.Triggers, func(t Trigger) bool {
+	return u != nil && u.FailedOrRetries() && slices.ContainsFunc(pl.plan.Triggers, func(t Trigger) bool {
 		return t.Scroll == "" && t.Resource == res.name && pl.laterScrollFor(t) != ""
 	})
 }

@@ -146,6 +146,23 @@ func TestATriggerThatTheLastReleaseLeftPendingGetsItsCorrectionFirst(t *testing.
 	h.golem(0, "status")
 }
 
+func TestAUnitInARestartLoopGetsALaterScrollsCorrectionFirst(t *testing.T) {
+	t.Parallel()
+	h := bootWithRedisAndNginx(t)
+	h.Write("/etc/systemd/system/redis-server.service.d/patient.conf", "[Service]\nRestartSec=1h\n")
+	h.Must("systemctl", "daemon-reload")
+	h.list(map[string]string{"a": redisUnit, "b": redisSetting("maxclients", "100")})
+	h.golem(0, "apply --auto-approve")
+	h.Sh("echo typo >/etc/redis/conf.d/maxclients.conf; ! systemctl restart redis-server")
+	h.Is("redis-server activating")
+
+	h.list(map[string]string{"a": redisUnit, "b": redisSetting("maxclients", "101")})
+	harness.Says(t, oneLine(h.golem(0, "plan")), "restart redis-server.service")
+	h.golem(0, "apply --auto-approve")
+	h.redisHas("maxclients", "101")
+	h.golem(0, "status")
+}
+
 func TestARoleLeavesWithItsPortAndKeepsItsData(t *testing.T) {
 	t.Parallel()
 	h := listedHost{machine.BootFresh(t, "bookworm")}

@@ -51,7 +51,7 @@ func foretell(ctx context.Context, w *port.World, g *scrolls.Glyph, resource, ac
 	case u == nil || !u.Known() || isInFirstStart(u):
 		effect.Reason = port.IfRunning
 		return effect, nil
-	case u.Active == "failed" && argumentsOf(g.Attrs).state == "running":
+	case u.FailedOrRetries() && argumentsOf(g.Attrs).state == "running":
 		effect.Do, effect.Reason = "restart", "it failed"
 		return effect, nil
 	}
@@ -129,9 +129,11 @@ func triggerStarts(ctx context.Context, w *port.World, g *scrolls.Glyph, u *syst
 	if (leaves(w, g) && !w.RollsBack) || !u.Startable() { // a rollback may have removed its package
 		return false, nil
 	}
-	// When an earlier run is undone, that run may have caused the failure.
 	mustRun := argumentsOf(g.Attrs).state == "running" && !leaves(w, g)
-	if u.Active == "failed" && (!w.Applying || mustRun) {
+	if mustRun && u.FailedOrRetries() {
+		return true, nil
+	}
+	if u.Active == "failed" && !w.Applying { // this undoes an earlier run, which may have caused the failure
 		return true, nil
 	}
 	down, err := notedAndDown(ctx, w, u.ID)

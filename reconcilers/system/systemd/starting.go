@@ -20,6 +20,9 @@ func (u *Unit) Retries() bool {
 	return u.Loops() || (u.Restarts > 0 && isOnItsWayUp)
 }
 
+// FailedOrRetries reports whether a unit has failed. With a long RestartSec, systemd tries for ever, and never calls the unit failed.
+func (u *Unit) FailedOrRetries() bool { return u.Active == "failed" || u.Retries() }
+
 // AwaitStart waits until a daemon has ended the start that it is in, and returns its new state. That start may have read the files
 // before golem changed them. AwaitStart does not wait for a unit in a restart loop, or for the unit that golem runs in.
 func AwaitStart(ctx context.Context, w *port.World, u *Unit) (_ *Unit, err error) {
