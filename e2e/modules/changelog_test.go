@@ -107,10 +107,16 @@ func (s *upgradedServer) followChangelog() {
 	s.paste("validate")
 	s.paste("apply")
 	harms := s.Paste("(" + harness.Snippet(s.T, s.steps, "status") + ") || test $? = 3")
-	harness.SaysAll(s.T, harms, "/etc/token", "require_tls")
+	harness.Says(s.T, harms, "/etc/token")
 
 	s.edit(`file "/etc/token" {`, `file "/etc/token" {`+"\n"+s.lineOf("A file with a secret", "mode ="))
-	s.edit(`scroll "ledger" {`, `scroll "ledger" {`+"\n"+s.lineOf("`mariadb` before", "require_tls ="))
+	lacksTLS := !machine.IsDebian13OrNewer // MariaDB offers TLS by itself since 11.4
+	if strings.Contains(harms, "require_tls") != lacksTLS {
+		s.T.Errorf("the status must name require_tls: %t\n%s", lacksTLS, harms)
+	}
+	if lacksTLS {
+		s.edit(`scroll "ledger" {`, `scroll "ledger" {`+"\n"+s.lineOf("`mariadb` before", "require_tls ="))
+	}
 	s.edit(`scroll "notes-site" {`, `scroll "notes-site" {`+"\n"+s.lineOf("`site` asked for the passwords", "trusted_proxies")+` = ["127.0.0.1"]`)
 	_, afterGrant, _ := strings.Cut(s.paste("modules"), "created access:"+shopDir)
 	harness.Says(s.T, afterGrant, "changed directory:"+shopDir) // the client would miss so short a gap
