@@ -30,7 +30,7 @@ func refusalsTable(golem string) (string, error) {
 	return goalsText(goals), nil
 }
 
-// measureRefusals validates a scroll that gives the text to the function, three times.
+// measureRefusals times three runs of golem validate on a scroll that decodes text with the named function, like yamldecode.
 func measureRefusals(golem, function, text string) (took runs, err error) {
 	dir, err := os.MkdirTemp("", "golem-bench")
 	if err != nil {

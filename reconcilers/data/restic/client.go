@@ -2,7 +2,8 @@
 //
 // client.go builds the command line, commands.go and backup.go have a method for each of restic's commands, backup_log.go
 // judges the lines of a backup, watch.go ends a hopeless transfer, errors.go reduces restic's output to one cause, and
-// patterns.go matches paths as restic does. version.go tells restic's releases apart, and unfinished.go cleans up after a kill.
+// patterns.go matches paths as restic does. version.go tells restic's releases apart, and unfinished.go deletes the
+// half-written packs of a killed restic.
 package restic
 
 import (

@@ -20,7 +20,8 @@ func (u *Unit) Retries() bool {
 	return u.Loops() || (u.Restarts > 0 && isOnItsWayUp)
 }
 
-// FailedOrRetries reports whether a unit has failed. With a long RestartSec, systemd tries for ever, and never calls the unit failed.
+// FailedOrRetries reports whether a unit has failed, or is in a restart loop. With a long RestartSec, such a loop never ends in
+// the state "failed".
 func (u *Unit) FailedOrRetries() bool { return u.Active == "failed" || u.Retries() }
 
 // AwaitStart waits until a daemon has ended the start that it is in, and returns its new state. That start may have read the files
