@@ -47,7 +47,7 @@ func TestWhichTriggersAreInferred(t *testing.T) {
 			[]string{"a reload nginx.service /etc/nginx.d/x /etc/nginx.d/y"},
 		},
 		"a later trigger of another unit delays no reload": {
-			[]*scrolls.Leaf{leaf("a", setting("nginx", "x")), leaf("b", setting("squid", "y"), service("squid", "reload_on", []any{"/etc/squid.d/y"}))},
+			[]*scrolls.Leaf{leaf("a", setting("nginx", "x")), leaf("b", setting("monit", "y"), service("monit", "reload_on", []any{"/etc/monit.d/y"}))},
 			[]string{"a reload nginx.service /etc/nginx.d/x"},
 		},
 		"a written trigger leaves nothing to infer": {

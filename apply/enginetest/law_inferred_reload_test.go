@@ -19,7 +19,7 @@ import (
 )
 
 // harmlessServers are units whose reload golem infers, and the main files that include their directories.
-var harmlessServers = map[string]string{"nginx": "/etc/nginx/nginx.conf", "squid": "/etc/squid/squid.conf"}
+var harmlessServers = map[string]string{"nginx": "/etc/nginx/nginx.conf", "monit": "/etc/monit/monitrc"}
 
 // An inferringHost runs harmlessServers. Each reads /etc/NAME.d.
 type inferringHost struct{ *readerHost }
@@ -101,7 +101,7 @@ func drawInferringLeaves(t *rapid.T) (all []inferringLeaf) {
 	from := func(label string, all ...string) string { return rapid.SampledFrom(all).Draw(t, label) }
 	for range rapid.IntRange(1, 5).Draw(t, "leaves") {
 		all = append(all, inferringLeaf{
-			from("server", "nginx", "nginx", "squid"),
+			from("server", "nginx", "nginx", "monit"),
 			[2]string{from("old", "old", "", "gone"), from("new", "new", "old", "", "gone")},
 			from("declares", "", "", "state", "reload_on"),
 		})

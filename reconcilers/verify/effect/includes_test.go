@@ -91,7 +91,7 @@ func TestOnlyTheFilesThatAServerIncludesAreCertain(t *testing.T) {
 }
 
 func TestOnlyAHarmlessReloadIsInferred(t *testing.T) {
-	for units, want := range map[string]bool{"nginx ssh postgresql@15-main php8.2-fpm": true, "nftables supervisor shop prometheus-node-exporter": false} {
+	for units, want := range map[string]bool{"nginx ssh postgresql@15-main": true, "php8.2-fpm fail2ban nftables supervisor shop prometheus-node-exporter": false} {
 		for unit := range strings.FieldsSeq(units) {
 			if got := (Pending{Unit: unit + ".service", Needs: reload}).reloadsHarmlessly(); got != want {
 				t.Errorf("%s: %t", unit, got)

@@ -68,19 +68,19 @@ var knownServers = []knownServer{
 		atRest:  settle.Server{Program: "nginx", HasWorkers: true, ReplacesWorkers: true},
 	},
 	{
-		name: "apache2", reload: wholeReload, settings: "/etc/apache2/apache2.conf /etc/php/*/apache2/php.ini /etc/php/*/apache2/conf.d/*.ini",
+		name: "apache2", settings: "/etc/apache2/apache2.conf /etc/php/*/apache2/php.ini /etc/php/*/apache2/conf.d/*.ini",
 		atRest: settle.Server{Program: "apache2", HasWorkers: true, Main: settle.Wait{Call: settle.Select}, Workers: settle.Wait{Call: settle.Read}},
 	},
-	{name: "httpd", reload: wholeReload, settings: "/etc/httpd/conf/httpd.conf"},
-	{name: "caddy", reload: wholeReload, settings: "/etc/caddy/Caddyfile", atRest: settle.Server{Program: "caddy"}},
-	{name: "haproxy", reload: wholeReload, settings: "/etc/haproxy/haproxy.cfg", loads: pattern.Of(`errorfile|lua-load|\s-f\s|\bmap\w*\(`)},
+	{name: "httpd", settings: "/etc/httpd/conf/httpd.conf"},
+	{name: "caddy", settings: "/etc/caddy/Caddyfile", atRest: settle.Server{Program: "caddy"}},
+	{name: "haproxy", settings: "/etc/haproxy/haproxy.cfg", loads: pattern.Of(`errorfile|lua-load|\s-f\s|\bmap\w*\(`)},
 	{
-		name: "php*-fpm", reload: wholeReload, settings: "/etc/php/VERSION/fpm/php-fpm.conf /etc/php/VERSION/fpm/php.ini /etc/php/VERSION/fpm/conf.d/*.ini",
+		name: "php*-fpm", settings: "/etc/php/VERSION/fpm/php-fpm.conf /etc/php/VERSION/fpm/php.ini /etc/php/VERSION/fpm/conf.d/*.ini",
 		atRest: settle.Server{Program: "php-fpm*", Main: settle.Wait{Call: settle.Epoll}, Workers: settle.Wait{Call: settle.Accept}},
 	},
 	{name: "ssh", pkg: "openssh-server", reload: wholeReload, settings: "/etc/ssh/sshd_config", atRest: sshdAtRest},
 	{name: "sshd", reload: wholeReload, settings: "/etc/ssh/sshd_config", atRest: sshdAtRest},
-	{name: "fail2ban", reload: wholeReload, settings: "/etc/fail2ban/jail.* /etc/fail2ban/fail2ban.* /etc/fail2ban/*.d/*.conf /etc/fail2ban/*.d/*.local"},
+	{name: "fail2ban", settings: "/etc/fail2ban/jail.* /etc/fail2ban/fail2ban.* /etc/fail2ban/*.d/*.conf /etc/fail2ban/*.d/*.local"},
 	{
 		name: "named", pkg: "bind9", reload: wholeReload, settings: "/etc/bind/named.conf /etc/named.conf", loads: pattern.Of(`\bfile\s+"`), readsAsUser: true,
 		refuses: pattern.Of(`reloading configuration failed`), skips: pattern.Of(`not loaded due to errors|address in use`),
@@ -97,7 +97,7 @@ var knownServers = []knownServer{
 		refuses: pattern.Of(`^[\d :.+-]+(\[\d+\] )?socket bind\(\) to port \d+ .* failed`), closedLog: "/var/log/exim4/mainlog",
 	},
 	{
-		name: "dovecot", pkg: "dovecot-*", reload: wholeReload, settings: "/etc/dovecot/dovecot.conf",
+		name: "dovecot", pkg: "dovecot-*", settings: "/etc/dovecot/dovecot.conf",
 		refuses: pattern.Of(`error reading configuration`), skips: pattern.Of(`listen\(.*\) failed`),
 	},
 	{
@@ -110,14 +110,14 @@ var knownServers = []knownServer{
 		name: "mosquitto", reload: partialReload, settings: "/etc/mosquitto/mosquitto.conf", loads: pattern.Of(`^\s*(password|acl|psk)_file\s`),
 		refuses: pattern.Of(`error found at`), skips: pattern.Of(`error opening (password|acl) file`),
 	},
-	{name: "squid", reload: wholeReload, settings: "/etc/squid/squid.conf", loads: pattern.Of(`^\s*acl\s`), skips: pattern.Of(`cannot bind socket`)},
+	{name: "squid", settings: "/etc/squid/squid.conf", loads: pattern.Of(`^\s*acl\s`), skips: pattern.Of(`cannot bind socket`)},
 	{name: "monit", reload: wholeReload, settings: "/etc/monit/monitrc", skips: pattern.Of(`http server -- cannot bind`)},
 	{
 		name: "pgbouncer", reload: partialReload, settings: "/etc/pgbouncer/pgbouncer.ini", refuses: pattern.Of(`config file loading failed`),
 		startOnly: pattern.Of(`(?m)^\s*(listen_addr|listen_port)\s*=.*`),
 	},
 	{
-		name: "unbound", reload: partialReload, settings: "/etc/unbound/unbound.conf", loads: pattern.Of(`^\s*(zonefile|root-hints):`),
+		name: "unbound", settings: "/etc/unbound/unbound.conf", loads: pattern.Of(`^\s*(zonefile|root-hints):`),
 		startOnly: pattern.Of(`(?m)^\s*(interface|ip-address|port):[^#\n]*`), atRest: settle.Server{Program: "unbound"},
 	},
 	{name: "snmpd", reload: partialReload, settings: "/etc/snmp/snmpd.conf /etc/snmp/snmpd.local.conf", startOnly: pattern.Of(`(?mi)^\s*(agentaddress)\s.*`)},
