@@ -9,7 +9,7 @@ import (
 )
 
 // withUpgradesAndModules are the releases that have golem upgrade and the modules. The first one's journal does not list its logs.
-var withUpgradesAndModules = []string{"245d7e80", "3ab9d3d7", "30cfcca3", "59baf30f", "914d66eb", "552d565e", "0f131158"}
+var withUpgradesAndModules = []string{"245d7e80", "3ab9d3d7", "30cfcca3", "59baf30f", "914d66eb", "552d565e", "0f131158", "7aef70b4"}
 
 // A log has dpkg's whole status, and fits only its own host. So the released golem makes each upgrade in the test.
 func TestTheUpgradesOfAReleasedGolemAreRolledBack(t *testing.T) {
