@@ -28,10 +28,10 @@ type upgradedServer struct {
 	steps  string // the changelog's section on 2.0.0
 }
 
-func TestAServerOfTheLastReleaseFollowsTheChangelogAndLosesNothing(t *testing.T) {
+func TestAServerOfGolem1FollowsTheChangelogAndLosesNothing(t *testing.T) {
 	machine.NeedReleased(t)
 	machine.NeedCompose(t)
-	s := setUpWithLastRelease(t)
+	s := setUpWithGolem1(t)
 	s.Sh(withRelease + "golem restic run | grep 'Backup 1 is whole'")
 	snapshot, saved, savedVisits := snapshotFiles(s.Machine)[0], s.data(), s.visits()
 	harness.Says(t, s.get("notes.test/files/private/list"), "200")
@@ -60,8 +60,8 @@ func TestAServerOfTheLastReleaseFollowsTheChangelogAndLosesNothing(t *testing.T)
 	harness.Says(t, s.get("shop.test/"), "200")
 }
 
-// setUpWithLastRelease has golem 1.6.0 apply the server, and then release the shop once more, which takes a checkpoint.
-func setUpWithLastRelease(t *testing.T) *upgradedServer {
+// setUpWithGolem1 has golem 1.6.0 apply the server, and then release the shop once more, which takes a checkpoint.
+func setUpWithGolem1(t *testing.T) *upgradedServer {
 	t.Helper()
 	m := bootWhole(t)
 	_, steps, _ := strings.Cut(harness.ReadPage(t, "../../CHANGELOG.md"), "\n## 2.0.0\n")

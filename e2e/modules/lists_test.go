@@ -118,7 +118,7 @@ func TestRedisAndNginxFollowTheirFilesHoweverTheScrollsAreDivided(t *testing.T) 
 	h.golem(0, "state check")
 }
 
-func TestATriggerThatTheLastReleaseLeftPendingGetsItsCorrectionFirst(t *testing.T) {
+func TestATriggerThatGolem1LeftPendingGetsItsCorrectionFirst(t *testing.T) {
 	t.Parallel()
 	const released = "0f131158"
 	old := machine.ReleasedGolem(t, released)

@@ -177,7 +177,7 @@ func testThePlanWarnsOfAStoppedCronJob(t *testing.T, m *machine.Machine) {
 	harness.Says(t, a.Stdout+a.Stderr, "The job of report in /etc/cron.d/r will stop")
 }
 
-func TestAJournalThatTheLastReleaseLeftStuckGoesOn(t *testing.T) {
+func TestAJournalThatAnOlderGolemLeftStuckGoesOn(t *testing.T) {
 	machine.NeedReleased(t)
 	t.Parallel()
 	m := machine.Boot(t)
