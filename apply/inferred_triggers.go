@@ -9,7 +9,10 @@ import (
 // inferTriggers queues a reload or restart for each service that this run has started before it changed one of the service's files.
 // The plan lacks these triggers if the service's package was not installed yet, since the planner could not read the unit file.
 func (x *executor) inferTriggers(ctx context.Context) error {
-	needs := x.monitor.Infer(ctx)
+	needs, err := x.monitor.Infer(ctx)
+	if err != nil {
+		return err
+	}
 	for _, need := range needs {
 		t := x.plan.AddTriggerFor(need)
 		id := dueIDOf(t)

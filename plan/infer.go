@@ -35,7 +35,16 @@ func (pl *planner) addInferredTriggers() {
 			t.Leaf = pl.leafThatReloads(t)
 		}
 		p.addInferred(t)
+		pl.warnOfPrice(need)
 		p.forecast.AddWritten(effect.WrittenTrigger{Watch: triggers.Of(t.Trigger, t.Glyph), Resource: t.Resource})
+	}
+}
+
+// warnOfPrice tells once what an inferred action costs a client.
+func (pl *planner) warnOfPrice(need effect.Need) {
+	message := "This rollback repeats the " + need.Action + " of " + need.Units[0] + ". " + need.Price
+	if need.Price != "" && !slices.ContainsFunc(pl.plan.Warnings, func(w Warning) bool { return w.Message == message }) {
+		pl.plan.Warnings = append(pl.plan.Warnings, Warning{Leaf: need.Leaf, Key: string(need.Key), Message: message})
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/rootfs"
+	"golem/reconcilers/system/servers"
 )
 
 // A certificate's location says nothing about its readers. They are the readers of the settings that name it.
@@ -35,7 +36,7 @@ func (x *readerIndex) readersOfChange(c change) []reader {
 		for _, r := range x.readersOf(settings) {
 			all = slices.DeleteFunc(all, func(other reader) bool { return other.ID == r.ID && !other.isCertain })
 			isKnown := slices.ContainsFunc(all, func(other reader) bool { return other.ID == r.ID })
-			if !isKnown && !r.hasName("exim4") { // Exim notices a new certificate by itself
+			if !isKnown && !servers.OfUnit(r.ID).ReadsCertificatesPerClient {
 				r.isGuess = false // every server that names the certificate needs its own reload
 				all = append(all, r)
 			}

@@ -5,8 +5,9 @@
 // accesses and ports of the units that it starts or reloads. The journal keeps a list of Pending files, for golem status and for
 // triggers that are added later.
 //
-// servers.go has the table of known servers, readers.go and includes.go find the services that read a file, and certificates.go those
-// that name a certificate. subsystems.go has the parts of the base system that load files on request, like netplan. objections.go and
+// readers.go and includes.go find the services that read a file, and certificates.go those that name a certificate. verdicts.go asks
+// package servers how a known server loads a change, with the files of view.go.
+// subsystems.go has the parts of the base system that load files on request, like netplan. objections.go and
 // refusals.go read what a server says about a reload. lockout.go finds the services that lose access to a path, tables.go Postfix's
 // unbuilt tables, zones.go the zones that BIND has not loaded, and programs.go the services that run a replaced program. loading.go waits
 // for the end of a reload, and language.go turns a log into English. settling.go ends the watch of a known server early.
@@ -46,6 +47,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/system/configtest"
+	"golem/reconcilers/system/servers"
 )
 
 // The ways in which a service loads a file. A start counts as a restart.
@@ -134,8 +136,8 @@ func describe(files []Pending, format string) Finding {
 	if i := slices.IndexFunc(files, func(p Pending) bool { return p.Objection != "" }); i >= 0 {
 		f.Reason = fmt.Sprintf("%s needs a restart for the change of %s. It logged: %s.", unit, subject, strings.TrimSuffix(files[i].Objection, "."))
 	}
-	if i := slices.IndexFunc(files, func(p Pending) bool { return p.startOnly != "" }); i >= 0 {
-		f.Reason += fmt.Sprintf(" A reload does not apply the setting %q.", files[i].startOnly)
+	if why := whyNotUnasked(files); why != "" {
+		f.Reason += " " + why
 	}
 	if i := slices.IndexFunc(files, func(p Pending) bool { return p.Obstacle != "" }); i >= 0 {
 		f.Reason = fmt.Sprintf("%s has not loaded %s. %s. Correct that first.", unit, host.Quoted(files[i].Path), files[i].Obstacle)
@@ -147,6 +149,25 @@ func describe(files []Pending, format string) Finding {
 		f.Reason += " The next boot would load it untested, so --confirm-within proves nothing."
 	}
 	return f
+}
+
+// whyNotUnasked returns the sentences that say why golem does not load a known server's files by itself, or "".
+func whyNotUnasked(files []Pending) string {
+	if i := slices.IndexFunc(files, func(p Pending) bool { return p.Setting != "" }); i >= 0 && files[i].BreaksReload {
+		return fmt.Sprintf("A reload would fail, or break the server, because of the setting %q.", files[i].Setting)
+	} else if i >= 0 {
+		return fmt.Sprintf("A reload does not apply the setting %q.", files[i].Setting)
+	}
+	if i := slices.IndexFunc(files, func(p Pending) bool { return p.verdict.Need == servers.MayNeedStart }); i >= 0 {
+		if v := files[i].verdict; v.Err != nil {
+			return "golem could not ask the server whether a reload is enough: " + servers.Cause(v.Err) + "."
+		}
+		return fmt.Sprintf("golem does not know whether a reload applies the setting %q.", files[i].verdict.Setting)
+	}
+	if price := files[0].verdict.price; price != nil && price.Action == neededAction(files) {
+		return price.Sentences()
+	}
+	return ""
 }
 
 // andMore names a list by its first item and its length.

@@ -7,6 +7,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/servers"
 	"golem/scrolls"
 )
 
@@ -33,20 +34,24 @@ func (f *Forecast) refuse(found fault) {
 	if !f.HasScroll || found.harm == "" || found.cause != byNewGlyph {
 		return
 	}
-	subject := found.path
-	if found.finding.Unit != "" {
-		subject = strings.TrimSuffix(found.finding.Unit, ".service")
+	f.harms = append(f.harms, found.asHarm())
+}
+
+func (f fault) asHarm() port.Harm {
+	subject := f.path
+	if f.finding.Unit != "" {
+		subject = strings.TrimSuffix(f.finding.Unit, ".service")
 	}
-	h := port.Harm{Key: found.key, What: found.harm, Cures: []string{found.cure.text}, Exception: "effect:" + subject}
-	switch into := found.cure.into; {
-	case found.cure.text == "":
+	h := port.Harm{Key: f.key, What: f.harm, Cures: []string{f.cure.text}, Exception: "effect:" + subject}
+	switch into := f.cure.into; {
+	case f.cure.text == "":
 		h.Cures, h.Where = nil, "correct that, or take the block out"
 	case into == "":
 		h.Where = "beside this block"
-	case into != found.key:
+	case into != f.key:
 		h.Where = fmt.Sprintf("in the block %s %q", into.Kind(), into.Parts()[0])
 	}
-	f.harms = append(f.harms, h)
+	return h
 }
 
 // refuseUnloaded records one harm for each leaf and unit, if the unit will certainly run on without the leaf's files.
@@ -94,13 +99,24 @@ func (l *timeline) hasCommandTrigger(p Pending) bool {
 	return slices.ContainsFunc(l.writtenTriggers, func(t WrittenTrigger) bool { return t.Action == "run" && t.CoversFile(p.Key, p.Path) })
 }
 
+const restartCost = "A restart ends the connections of its clients"
+
 // unloadedFault returns the fault of one leaf's files that one unit or subsystem does not load.
 func unloadedFault(w *port.World, files []Pending) fault {
 	first, subject := files[0], andMore(host.Quoted(files[0].Path), len(files))
 	f := fault{change: first.change, finding: Finding{Unit: first.Unit}}
 	f.harm = fmt.Sprintf("%s reads %s only at a %s, and no trigger asks for one", first.Unit, subject, neededAction(files))
-	if i := slices.IndexFunc(files, func(p Pending) bool { return p.startOnly != "" }); i >= 0 {
-		f.harm = fmt.Sprintf("%s applies the setting %q only at a restart, and no trigger asks for one", first.Unit, files[i].startOnly)
+	if i := slices.IndexFunc(files, func(p Pending) bool { return p.Setting != "" }); i >= 0 {
+		f.harm = fmt.Sprintf("%s applies the setting %q only at a restart, and no trigger asks for one. ", first.Unit, files[i].Setting)
+		if files[i].BreaksReload {
+			f.harm += "A reload would fail, or break the server. "
+		}
+		f.harm += restartCost
+	} else if slices.ContainsFunc(files, func(p Pending) bool { return p.verdict.Need == servers.MayNeedStart }) {
+		f.harm = fmt.Sprintf("%s reads %s, and no trigger asks for a restart. %s %s. If a reload is enough, write reload_on instead",
+			first.Unit, subject, whyNotUnasked(files), restartCost)
+	} else if why := whyNotUnasked(files); why != "" {
+		f.harm += ". " + strings.TrimSuffix(why, ".")
 	}
 	if s := first.commandSubsystem(); s != nil {
 		f.harm = fmt.Sprintf("the change of %s takes effect only after %q, and no trigger runs that", subject, s.command)

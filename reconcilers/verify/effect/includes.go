@@ -9,6 +9,8 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/rootfs"
 	"golem/reconcilers/port"
+	"golem/reconcilers/port/triggers"
+	"golem/reconcilers/system/servers"
 )
 
 // golem is certain that a server reads a file only if it can follow the server's own way there: from the main settings,
@@ -22,8 +24,6 @@ var (
 	unusedName = pattern.Of(`(^|/)(\.|README)[^/]*$|(~|\.(md|bak|old|orig|off|disabled|example|sample|swp|(dpkg|ucf)-\w+|rpm(new|save)))$`)
 	// clientSettings matches the files that a server includes, but whose groups are for its clients.
 	clientSettings = pattern.Of(`^/etc/(mysql|my\.cnf\.d)/(.*/)?([^/]*(client|dump|_safe)[^/]*|mysql\.cnf)$`)
-	// zoneDirs are the directories from which BIND reads a zone's file with a relative name.
-	zoneDirs = []string{"/var/cache/bind", "/var/lib/bind", "/var/named"}
 )
 
 // maxSettingsFiles limits the files that golem follows for one server.
@@ -31,8 +31,8 @@ const maxSettingsFiles = 20000
 
 // A settingsTree has the files that one service loads at its start or reload.
 type settingsTree struct {
-	root   rootfs.Root
-	server knownServer
+	view   view
+	server *servers.Server
 	// bases are the directories in which a relative name begins, besides that of the including file.
 	bases []string
 
@@ -40,31 +40,44 @@ type settingsTree struct {
 	globs    []string
 	followed map[string]bool
 	texts    []string
+
+	syntax   servers.Syntax // nil unless the caller wants the settings
+	settings servers.Settings
 }
 
-// settingsOf returns the files that a service loads: those of its command line and of its row, and all that they include.
+// settingsOf returns the files that a service loads: those of its command line and of its description, and all that they include.
 func (x *readerIndex) settingsOf(s *service) *settingsTree {
-	if tree := x.trees[s.ID]; tree != nil {
-		return tree
+	if x.trees[s.ID] == nil {
+		x.trees[s.ID] = readSettingsTree(view{root: rootfs.Root(x.host.Root), maxBytes: maxFileBytes}, s, nil)
 	}
-	tree := &settingsTree{root: rootfs.Root(x.host.Root), server: knownServerOf(s.ID), files: map[string]bool{}, followed: map[string]bool{}}
-	mains := tree.server.settingsOf(s.ID)
-	if len(mains) > 0 {
-		tree.bases = []string{path.Dir(mains[0]), topOf(mains[0])}
+	return x.trees[s.ID]
+}
+
+// settingsIn returns the settings that a service would load from some versions of its files.
+func settingsIn(v view, s *service) servers.Settings {
+	syntax := servers.OfUnit(s.ID).Load.Syntax
+	if syntax == nil {
+		return nil
 	}
-	if tree.server.name == "named" {
-		tree.bases = zoneDirs
+	return readSettingsTree(v, s, syntax).settings
+}
+
+func readSettingsTree(v view, s *service, syntax servers.Syntax) *settingsTree {
+	server := servers.OfUnit(s.ID)
+	t := &settingsTree{view: v, server: server, bases: server.BasesOf(s.ID), files: map[string]bool{}, followed: map[string]bool{}, syntax: syntax}
+	mains := server.SettingsOf(s.ID)
+	if len(mains) > 0 && server.RelativeTo == "" {
+		t.bases = append(t.bases, topOf(mains[0]))
 	}
-	tree.add(mains...)
+	t.add(slices.Concat(mains, server.Load.FilesReadAtStart())...)
 	for _, glob := range slices.Concat(mains, s.arguments) {
-		for _, file := range tree.root.Glob(glob) {
+		for _, file := range v.glob(glob) {
 			if s.mayRead(file) {
-				tree.follow(file)
+				t.follow(file)
 			}
 		}
 	}
-	x.trees[s.ID] = tree
-	return tree
+	return t
 }
 
 // follow adds a file, and the files that its lines include or load.
@@ -72,21 +85,36 @@ func (t *settingsTree) follow(file string) {
 	if t.followed[file] || len(t.followed) > maxSettingsFiles {
 		return
 	}
-	text := t.root.Head(file, maxFileBytes)
-	t.followed[file], t.files[file], t.files[t.root.Real(file)] = true, true, true
+	target := t.view.real(file)
+	text := t.view.read(target)
+	t.followed[file], t.files[file], t.files[target] = true, true, true
 	if text == "" {
 		return
 	}
 	t.texts = append(t.texts, text)
+	var own servers.Settings
+	if t.syntax != nil {
+		own = t.syntax(file, text)
+	}
+	keepUpTo := func(number int) {
+		for ; len(own) > 0 && own[0].Line <= number; own = own[1:] {
+			own[0].File, own[0].Target = file, target
+			t.settings = append(t.settings, own[0])
+		}
+	}
+	number := 0
 	for line := range strings.Lines(text) {
+		number++
 		line, _, _ = strings.Cut(line, "#")
-		if t.server.loads != nil && t.server.loads().MatchString(line) {
+		if t.syntax == nil && t.server.Loads != nil && t.server.Loads().MatchString(line) {
 			t.add(t.pathsIn(line, file)...)
 		}
 		for _, glob := range t.pathsIn(includesIn(line), file) {
+			keepUpTo(number)
 			t.include(glob)
 		}
 	}
+	keepUpTo(number)
 }
 
 // includesIn returns the arguments of the includes in a line, which may have several statements, as in nginx.
@@ -104,11 +132,11 @@ func includesIn(line string) (arguments string) {
 
 // include follows the files of a glob, or of a directory.
 func (t *settingsTree) include(glob string) {
-	if !port.IsPattern(glob) && t.root.List(glob) != nil {
+	if !port.IsPattern(glob) && t.view.isDir(glob) {
 		glob += "/*.c[on]*f" // .conf and .cnf
 	}
 	t.add(glob)
-	for _, file := range t.root.Glob(glob) {
+	for _, file := range t.view.glob(glob) {
 		t.follow(file)
 	}
 }
@@ -149,7 +177,7 @@ func (t *settingsTree) has(file string) bool {
 
 // rulesOut reports whether golem has read a known server's settings, and none of them has a file's name.
 func (t *settingsTree) rulesOut(file string) bool {
-	isKnown := t.server.settings != "" && len(t.texts) > 0
+	isKnown := t.server.Settings != "" && len(t.texts) > 0
 	return isKnown && (clientSettings().MatchString(file) || !slices.ContainsFunc(t.texts, func(text string) bool { return namesOutsideComments(text, file) }))
 }
 
@@ -168,5 +196,16 @@ func namesOutsideComments(text, file string) bool {
 
 // isZoneFile reports whether a file outside /etc lies where BIND keeps zones.
 func isZoneFile(file string) bool {
-	return slices.ContainsFunc(zoneDirs, func(dir string) bool { return host.Beneath(file, dir) })
+	return slices.ContainsFunc(servers.Bind.BasesOf(""), func(dir string) bool { return host.Beneath(file, dir) })
+}
+
+// hasInDir reports whether a file is one of a server's settings, or lies in their directory.
+func hasInDir(s *servers.Server, file string) bool {
+	return slices.ContainsFunc(s.SettingsOf(file), func(glob string) bool {
+		dir := path.Dir(glob)
+		if dir == "/etc" || dir == "/etc/systemd" {
+			dir = strings.TrimSuffix(glob, ".conf") + ".d"
+		}
+		return matcherOf(file)(glob) || triggers.Contains(dir, file)
+	})
 }

@@ -91,9 +91,9 @@ func TestOnlyTheFilesThatAServerIncludesAreCertain(t *testing.T) {
 }
 
 func TestOnlyAHarmlessReloadIsInferred(t *testing.T) {
-	for units, want := range map[string]bool{"nginx ssh postgresql@15-main": true, "php8.2-fpm fail2ban nftables supervisor shop prometheus-node-exporter": false} {
+	for units, want := range map[string]bool{"nginx ssh postgresql@15-main": true, "httpd nftables supervisor shop prometheus-node-exporter": false} {
 		for unit := range strings.FieldsSeq(units) {
-			if got := (Pending{Unit: unit + ".service", Needs: reload}).reloadsHarmlessly(); got != want {
+			if got := (&timeline{}).unaskedAction(Pending{Unit: unit + ".service", Needs: reload}) == reload; got != want {
 				t.Errorf("%s: %t", unit, got)
 			}
 		}
@@ -101,7 +101,7 @@ func TestOnlyAHarmlessReloadIsInferred(t *testing.T) {
 	for socket, want := range map[string]bool{"ssh": false, "other": true} {
 		h := serversAt(t, "ssh", map[string]string{invocationPrefix + socket + ".socket": ""})
 		l, c := timeline{host: h, Run: Run{Ignored: ignoreNothing}}, change{path: "/etc/ssh/sshd_config", to: "new"}
-		if got := l.pendingOf(c, "old", l.readers().readersOf(c.path), nil); len(got) != 1 || got[0].reloadsHarmlessly() != want {
+		if got := l.pendingOf(c, "old", l.readers().readersOf(c.path), nil); len(got) != 1 || (l.unaskedAction(got[0]) == reload) != want {
 			t.Errorf("sshd beside %s.socket: %+v", socket, got)
 		}
 	}

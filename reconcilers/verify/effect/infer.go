@@ -10,6 +10,7 @@ import (
 	"golem/reconcilers/host/rootfs"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/triggers"
+	"golem/reconcilers/system/servers"
 	"golem/reconcilers/system/systemd"
 	"golem/reconcilers/system/unitfiles"
 	"golem/scrolls"
@@ -26,6 +27,8 @@ type Need struct {
 	// Leaf is the leaf of the change. IsRemoval is true if the change is the undo of a glyph that leaves.
 	Leaf      string
 	IsRemoval bool
+	// Price has the sentences that say what the action costs a client. Only a rollback has such a need.
+	Price string
 }
 
 // Trigger returns the reload_on or restart_on that the change would fire.
@@ -34,7 +37,11 @@ func (n Need) Trigger() port.Trigger {
 }
 
 func (p Pending) need(action string) Need {
-	return Need{p.units(), action, p.Key, p.change.step, p.change.leaf, p.change.cause == byRemoval}
+	n := Need{Units: p.units(), Action: action, Key: p.Key, Step: p.change.step, Leaf: p.change.leaf, IsRemoval: p.change.cause == byRemoval}
+	if price := p.verdict.price; price != nil {
+		n.Price = price.Sentences()
+	}
+	return n
 }
 
 // Infer returns the needs of a plan's turns, which are in the order of the run.
@@ -42,16 +49,21 @@ func (f *Forecast) Infer(ctx context.Context, w *port.World, turns []*port.Turn)
 	if !f.host.IsUp() {
 		return nil
 	}
-	var coming arrivals
+	var changes []change
 	before := map[string]string{} // the version of each file at the start of the run
 	for _, t := range turns {
-		coming.add(t)
-		if t.Sort != port.PathSort {
-			continue
-		}
 		f.compareVersions(t)
-		for _, c := range changesOf(t, 0) {
-			if before[c.path] = cmp.Or(before[c.path], c.from); !f.needsNoRestart[c.path] {
+		for _, c := range writesOf(t) {
+			changes, before[c.path] = append(changes, c), cmp.Or(before[c.path], c.from)
+		}
+	}
+	f.judge(ctx, changes, func(string) bool { return true })
+	f.blockBrokenReloads(ctx, w, changes, before)
+	var coming arrivals
+	for _, t := range turns {
+		coming.add(t)
+		for _, c := range writesOf(t) {
+			if !f.needsNoRestart[c.path] {
 				needs = append(needs, f.needsOf(ctx, w, c, before[c.path], &coming)...)
 			}
 		}
@@ -59,19 +71,31 @@ func (f *Forecast) Infer(ctx context.Context, w *port.World, turns []*port.Turn)
 	return needs
 }
 
+// writesOf is changesOf without the changes that a command makes.
+func writesOf(t *port.Turn) []change {
+	if t.Sort != port.PathSort {
+		return nil
+	}
+	return changesOf(t, 0)
+}
+
 // needsOf returns the needs of one change, for the running services and for those that the run has started by then.
 func (f *Forecast) needsOf(ctx context.Context, w *port.World, c change, before string, coming *arrivals) (needs []Need) {
 	if readers := f.readers().readersOfChange(c); len(readers) > 0 {
 		for _, p := range f.pendingOf(c, before, readers, f.verifiedEarlier(ctx, w)) {
-			if p.reloadsHarmlessly() && f.lacksTrigger(w, p) {
-				needs = append(needs, p.need(reload))
+			if action := f.unaskedAction(p); action != "" && f.lacksTrigger(w, p) {
+				needs, f.inferred[fileOfUnit{p.Unit, p.Path}] = append(needs, p.need(action)), true
 			}
 		}
 	}
 	if c.cause == byRemoval {
 		return needs
 	}
-	for _, p := range f.pendingOf(c, "", coming.readersOf(f.host, c), nil) {
+	readers := coming.readersOf(f.host, c)
+	for _, r := range readers {
+		f.judgeArrival(ctx, r.ID, c)
+	}
+	for _, p := range f.pendingOf(c, "", readers, nil) {
 		if f.lacksTrigger(w, p) {
 			needs = append(needs, p.need(p.firstAction()))
 		}
@@ -79,14 +103,30 @@ func (f *Forecast) needsOf(ctx context.Context, w *port.World, c change, before 
 	return needs
 }
 
-// reloadsHarmlessly reports whether a reload loads the file, and disturbs no client of the service.
-func (p Pending) reloadsHarmlessly() bool {
-	return p.Needs == reload && !p.advisesRestart && knownServerOf(p.Unit).reloadsHarmlessly()
+// unaskedAction returns the action by which golem loads a file of a running server without a trigger, or "". A rollback
+// repeats the action of the run that it undoes, whatever that costs by now.
+func (l *timeline) unaskedAction(p Pending) string {
+	action := servers.OfUnit(p.Unit).Load.Unasked
+	switch {
+	case p.verdict.price != nil && !l.IsRollback:
+		return ""
+	case action == restart && p.change.cause == byRemoval && !l.IsRollback: // undeclaring restarts no service
+		return ""
+	case action == restart, p.Needs == reload && !p.advisesRestart:
+		return action
+	}
+	// Nothing refuses this change, so a reload loads at least the file's other settings.
+	if p.Setting != "" && !p.BreaksReload && !p.advisesRestart && !l.mayBeRefused(p) {
+		return action
+	}
+	return ""
 }
 
 // firstAction returns the action for a service that this run has started, and that has no clients yet.
 func (p Pending) firstAction() string {
-	if p.reloadsHarmlessly() && knownServerOf(p.Unit).reload == wholeReload {
+	load := servers.OfUnit(p.Unit).Load
+	hasWholeReload := load.Unasked == reload && load.Reach == servers.AllSettings
+	if hasWholeReload && p.Needs == reload && !p.advisesRestart {
 		return reload
 	}
 	return restart
@@ -130,11 +170,11 @@ func (a *arrivals) readersOf(h *host.Host, c change) (all []reader) {
 	if len(a.packages) == 0 || !h.Systemd() || !isLikeSettings(c.path) {
 		return all
 	}
-	for _, server := range knownServers {
-		if !slices.ContainsFunc(a.packages, server.comesWith) || !server.hasInDir(c.path) {
+	for _, server := range servers.All() {
+		if !slices.ContainsFunc(a.packages, server.ComesWith) || !hasInDir(server, c.path) {
 			continue
 		}
-		unit := strings.Replace(server.name, "*", versionNumber().FindString(c.path), 1) + ".service"
+		unit := server.UnitFor(c.path)
 		if unitfiles.Read(rootfs.Root(h.Root)).Unit(unit).File == "" {
 			return append(all, reader{service: &service{Unit: &unitfiles.Unit{ID: unit}, hasProcess: true}, needs: reload, isCertain: true})
 		}
@@ -146,25 +186,4 @@ func (a *arrivals) readersOf(h *host.Host, c change) (all []reader) {
 func isLikeSettings(file string) bool {
 	isForOthers := notServerSettings().MatchString(file) || clientSettings().MatchString(file) || unusedName().MatchString(file)
 	return !isForOthers && isAmongOnlySettings(file)
-}
-
-// Infer returns the needs of the services that this run has started, for the files that it has changed since.
-func (m *Monitor) Infer(ctx context.Context) (needs []Need) {
-	if !m.mayHaveNewReaders {
-		return nil
-	}
-	m.mayHaveNewReaders = false
-	isNew := func(unit string) bool { return !slices.Contains(m.activeBefore, unit) }
-	if !slices.ContainsFunc(activeUnits(m.host, "*.service"), isNew) {
-		return nil
-	}
-	unloaded := slices.DeleteFunc(m.pendingFiles(m.earlier), func(p Pending) bool {
-		isWritten := p.change.to != "" && p.change.cause != byRemoval
-		isForNewService := isWritten && isNew(p.Unit)
-		return !isForNewService || !m.lacksTrigger(m.world, p) || m.isLoaded(p)
-	})
-	for _, p := range stillPending(ctx, m.world, unloaded) {
-		needs = append(needs, p.need(p.firstAction()))
-	}
-	return needs
 }

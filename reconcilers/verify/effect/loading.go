@@ -12,6 +12,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/proc"
+	"golem/reconcilers/system/servers"
 )
 
 // `systemctl reload` returns once the server has its signal. The server then works on its own, and nginx tries a taken port
@@ -30,7 +31,7 @@ const (
 // running thread is a sign of that work, but only within settleTime, since clients keep threads running, too.
 func (m *Monitor) awaitLoaded(ctx context.Context, unit string, began time.Time) {
 	isRecent := func() bool { return time.Since(began) < settleTime }
-	tellsByMask := knownServerOf(unit).blocksHangUp
+	tellsByMask := servers.OfUnit(unit).Load.BlocksHangUp
 	if !isRecent() && !tellsByMask {
 		return
 	}

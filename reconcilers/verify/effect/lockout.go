@@ -12,6 +12,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/rootfs"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/servers"
 	"golem/reconcilers/system/systemd"
 )
 
@@ -109,7 +110,7 @@ func (l *timeline) describeLockOut(s *service, id identity, lost []permissionCha
 		s.ID, l.host.UserName(id.uid), andMore(host.Quoted(lost[0].path), len(lost)))
 	f := fault{change: lost[0].change}
 	condition := "Unless the service reads it as root at its start, let"
-	if s.Value("User") != "" || knownServerOf(s.ID).readsAsUser {
+	if s.Value("User") != "" || servers.OfUnit(s.ID).ReadsAsUser {
 		condition, f.harm, f.cure = "Let", harm, snippet{text: fmt.Sprintf("group = %q\nmode  = %q", group, mode), into: f.key}
 	}
 	reason := fmt.Sprintf("%s. %s that user read it, as with group = %q and mode = %q.", harm, condition, group, mode)

@@ -16,6 +16,7 @@ import (
 	"golem/internal/pattern"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/rootfs"
+	"golem/reconcilers/system/servers"
 	"golem/reconcilers/system/systemd"
 )
 
@@ -104,7 +105,7 @@ func errorLogs(unit string, open map[string]string) map[string]string {
 			logs[file] = open[file]
 		}
 	}
-	if file := knownServerOf(unit).closedLog; file != "" {
+	if file := servers.OfUnit(unit).Log.ClosedFile; file != "" {
 		logs[file] = file
 	}
 	return logs

@@ -54,6 +54,8 @@ type Monitor struct {
 	activeBefore   []string               // the services that were active before the run
 	// mayHaveNewReaders is true if a file has changed since a program ran, and Infer has not looked at that file yet.
 	hasRunPrograms, mayHaveNewReaders bool
+	// unjudged has the changes that the plan could not judge, and that Infer has not looked at yet.
+	unjudged []change
 
 	leafState
 	suspended     map[string]leafState // of the open leaves, by path
@@ -69,7 +71,8 @@ func (f *Forecast) Monitor(ctx context.Context, w *port.World, ignore []string, 
 	m := &Monitor{
 		timeline: timeline{
 			Run: f.Run, host: w.Host, isRun: true, ignore: slices.Concat(ignore, f.ignore), needsNoRestart: f.needsNoRestart, index: f.index,
-			writtenTriggers: f.writtenTriggers, omitted: f.omitted, sysctlBefore: f.sysctlBefore, startOnly: f.startOnly, onlyComments: f.onlyComments,
+			writtenTriggers: f.writtenTriggers, omitted: f.omitted, sysctlBefore: f.sysctlBefore, onlyComments: f.onlyComments,
+			verdicts: f.verdicts, judgedInRun: f.judgedInRun, blobs: w.Blobs,
 		},
 		forecast: f, world: w, root: rootfs.Root(w.Host.Root), failsLeaves: failsLeaves, began: host.MonotonicNow(),
 		earlier: f.verifiedEarlier(ctx, w), firstLogSizes: map[string]int64{}, suspended: map[string]leafState{},
@@ -122,6 +125,7 @@ func (m *Monitor) AddTurn(t *port.Turn) {
 		clear(m.index.trees) // the file may include others
 	}
 	m.addChanges(t, at)
+	m.addUnjudged(t, at)
 	m.addWrite(t, at)
 	m.addReplacedPrograms(t, at)
 	c := newChange(t, at)
@@ -294,6 +298,7 @@ func (m *Monitor) Undo(ctx context.Context, steps []*state.Step, failure error) 
 		}
 	}
 	m.changes, m.unitFiles = slices.DeleteFunc(m.changes, byUndoneStep), slices.DeleteFunc(m.unitFiles, byUndoneStep)
+	m.unjudged = slices.DeleteFunc(m.unjudged, byUndoneStep)
 	m.omissions = slices.DeleteFunc(m.omissions, func(o omission) bool { return isUndone[o.step] })
 	m.programs = slices.DeleteFunc(m.programs, func(p replacedProgram) bool { return isUndone[p.step] })
 	m.accessChanges = slices.DeleteFunc(m.accessChanges, byUndoneStep)

@@ -6,6 +6,7 @@ import (
 
 	"golem/internal/pattern"
 	"golem/reconcilers/host"
+	"golem/reconcilers/system/servers"
 )
 
 // These patterns see a log line in lower case, and without its paths.
@@ -34,8 +35,8 @@ func (l logLine) rejectsReload() bool {
 // need a restart. A refusal counts here even if it fails no leaf, as in a rollback.
 func (m *Monitor) noteObjection(u *watch, lines []logLine) {
 	lines = lines[:min(len(lines), maxExaminedLines)]
-	server := knownServerOf(u.unit)
-	refusal := slices.IndexFunc(lines, func(l logLine) bool { return server.isRefusal(l) && !u.hasBoundSince(m.root, l) })
+	log := servers.OfUnit(u.unit).Log
+	refusal := slices.IndexFunc(lines, func(l logLine) bool { return l.isRefusalIn(log) && !u.hasBoundSince(m.root, l) })
 	request := slices.IndexFunc(lines, logLine.asksForRestart)
 	for _, p := range u.files {
 		switch {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"golem/internal/pattern"
+	"golem/reconcilers/system/servers"
 	"golem/reconcilers/system/systemd"
 )
 
@@ -46,15 +47,15 @@ func loadsIn(messages []systemd.LogEntry) (loads []load) {
 // A baseline selects the part of a service's log from before this run. An error that appears there is not blamed on
 // the run.
 type baseline struct {
-	loads  []load // newest first
-	verb   string
-	server knownServer
+	loads []load // newest first
+	verb  string
+	log   servers.Log
 }
 
 func (m *Monitor) readBaseline(ctx context.Context, u *watch) baseline {
 	// If the query fails, errors are compared with all earlier log lines.
 	messages, _ := queryJournal(ctx, m.host, u.unit, "_PID=1", "UNIT="+u.unit, until(m.began), "--reverse", "--lines=1000")
-	b := baseline{loads: loadsIn(messages), verb: u.verb, server: knownServerOf(u.unit)}
+	b := baseline{loads: loadsIn(messages), verb: u.verb, log: servers.OfUnit(u.unit).Log}
 	if at := m.recoveredAt[u.unit]; len(b.loads) > 0 && at.After(b.loads[0].began) {
 		b.loads[0].began = at // the lines just before are about the change that the recovery has undone
 	}
@@ -86,7 +87,7 @@ func (m *Monitor) withoutOld(found, earlier []logLine, b baseline, changed []str
 		}
 	}
 	return slices.DeleteFunc(found, func(l logLine) bool {
-		return isOld[l.fingerprint()] && !slices.Contains(m.UndoneErrors, l.fingerprint()) && !b.server.isRefusal(l)
+		return isOld[l.fingerprint()] && !slices.Contains(m.UndoneErrors, l.fingerprint()) && !l.isRefusalIn(b.log)
 	})
 }
 

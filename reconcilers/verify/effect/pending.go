@@ -48,11 +48,14 @@ type Pending struct {
 	RemovedFrom string `json:"removed_from,omitempty"`
 	// IsDoubtful reports that golem has only guessed the reader. Such a file fails no run, and no status.
 	IsDoubtful bool `json:"doubtful,omitempty"`
+	// Setting names a changed setting that only a start loads. BreaksReload reports that a reload would end or break the server.
+	Setting      string `json:"setting,omitempty"`
+	BreaksReload bool   `json:"breaks_reload,omitempty"`
 
 	change         change // the zero value for a change of an earlier run
+	verdict        verdict
 	advisesRestart bool
-	startOnly      string // a changed setting that a reload does not apply
-	isUnreadable   bool   // the obstacle is the file's permissions
+	isUnreadable   bool // the obstacle is the file's permissions
 }
 
 func newPending(c change, r reader, all []reader) Pending {

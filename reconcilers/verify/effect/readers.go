@@ -10,6 +10,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/rootfs"
 	"golem/reconcilers/system/dpkg"
+	"golem/reconcilers/system/servers"
 	"golem/reconcilers/system/systemd"
 )
 
@@ -107,7 +108,7 @@ func (x *readerIndex) readersOf(file string) (all []reader) {
 
 // loads reports whether a file is among the settings that a service loads.
 func (x *readerIndex) loads(s *service, file string) bool {
-	hasSettings := len(s.arguments) > 0 || knownServerOf(s.ID).settings != ""
+	hasSettings := len(s.arguments) > 0 || servers.OfUnit(s.ID).Settings != ""
 	mayLoad := hasSettings && !s.isUmbrella() && s.mayRead(file)
 	return mayLoad && x.settingsOf(s).has(file)
 }
@@ -117,7 +118,7 @@ func (s *service) isUmbrella() bool { return path.Base(s.Value("ExecStart")) == 
 
 // actionFor returns the action by which the service loads a file of its settings.
 func (s *service) actionFor(file string) string {
-	if s.canReload() && !host.Beneath(file, "/etc/default") && knownServerOf(s.ID).reload != uselessReload {
+	if s.canReload() && !host.Beneath(file, "/etc/default") && servers.OfUnit(s.ID).Load.Reach != servers.NoSettings {
 		return reload
 	}
 	return restart

@@ -3,7 +3,6 @@ package effect
 import (
 	"testing"
 
-	"golem/reconcilers/host"
 	"golem/reconcilers/host/rootfs"
 )
 
@@ -37,20 +36,6 @@ func TestOnlyAKnownServersOwnWordsAreARefusal(t *testing.T) {
 		u, line := &watch{action: action{verb: c.verb, unit: c.unit + ".service"}}, logLine{text: c.text}
 		if got := line.isError(nil) && u.refusalIn(rootfs.Root(t.TempDir()), line) != ""; got != c.want {
 			t.Errorf("a refusal of the %s of %s: %t: %s", c.verb, c.unit, got, c.text)
-		}
-	}
-}
-
-func TestOnlyANewValueOfAStartOnlySettingNeedsARestart(t *testing.T) {
-	const before = "listen_addr = *\nlisten_port = 6432\npool_mode = session\n"
-	for after, want := range map[string]string{
-		"listen_addr = *\nlisten_port = 6433\n":                "listen_port",
-		"listen_port = 6432\n":                                 "listen_addr",
-		"listen_port=6432\n;listen_port = 1\nlisten_addr=*\n ": "",
-	} {
-		got := changedStartOnly(&host.Host{}, "/etc/pgbouncer/pgbouncer.ini", host.FileNode([]byte(before)), host.FileNode([]byte(after)))
-		if got != want {
-			t.Errorf("%q needs a restart for %q, want %q", after, got, want)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/servers"
 	"golem/reconcilers/system/settle"
 	"golem/reconcilers/system/systemd"
 )
@@ -23,7 +24,7 @@ type settling struct {
 // newSettling notes a unit's processes just before an action on the unit. The result is nil if the unit gets the full watch:
 // the unit is no known server, the run watches in full, or golem cannot list all the unit's processes.
 func (m *Monitor) newSettling(verb, unit string) *settling {
-	server := knownServerOf(unit).atRest
+	server := servers.OfUnit(unit).AtRest
 	if server.Program == "" || m.world.WatchesInFull {
 		return nil
 	}

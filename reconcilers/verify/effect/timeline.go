@@ -7,9 +7,11 @@ import (
 
 	"golem/internal/pattern"
 	"golem/reconcilers/host"
+	"golem/reconcilers/host/replace"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/triggers"
 	"golem/reconcilers/system/apparmor"
+	"golem/reconcilers/system/servers"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -26,6 +28,8 @@ type change struct {
 	cause     cause
 	// editedAt is the time of the hand edit that a repair undoes.
 	editedAt time.Time
+	// replacement has both versions; nil if a command changes the file, or if the content is known only during the run.
+	replacement *replace.Replacement
 }
 
 // A cause is the reason for a change.
@@ -72,7 +76,7 @@ func changesOf(t *port.Turn, at time.Duration) (all []change) {
 	}
 	isSettingsFile := isSettingsTurn(t) && r.From.Type != host.Dir && r.To.Type != host.Dir
 	if isSettingsFile && !r.From.SameContent(r.To) {
-		c.from, c.to, c.isWritten = version(r.From), version(r.To), r.To.Type != host.Absent
+		c.from, c.to, c.isWritten, c.replacement = version(r.From), version(r.To), r.To.Type != host.Absent, r
 		if c.cause == byRepair && r.From.Mtime != 0 {
 			c.editedAt = time.Unix(0, r.From.Mtime)
 		}
@@ -139,9 +143,10 @@ type timeline struct {
 	needsNoRestart map[string]bool
 	// onlyComments has the changed files whose versions differ only in comments and empty lines.
 	onlyComments map[string]bool
-	// startOnly maps a changed file to a setting that its server applies only at a start.
-	startOnly map[string]string
-	index     *readerIndex // nil until needed
+	verdicts     map[fileOfUnit]verdict
+	// judgedInRun has the changed files whose new content the plan lacks.
+	judgedInRun map[string]bool
+	index       *readerIndex // nil until needed
 
 	commands     []command
 	written      []written
@@ -227,16 +232,16 @@ func (l *timeline) pendingFiles(earlier []Pending) (all []Pending) {
 	return append(slices.DeleteFunc(omitted, func(p Pending) bool { return slices.ContainsFunc(all, p.isSameFile) }), all...)
 }
 
-// pendingOf returns a Pending for each reader that runs with another version of the file. before is the version at the
+// pendingOf is unloadedBy without the changes that may wait, and without those that the warning of an omitted trigger covers.
+func (l *timeline) pendingOf(c change, before string, readers []reader, earlier []Pending) []Pending {
+	return slices.DeleteFunc(l.unloadedBy(c, before, readers, earlier), func(p Pending) bool { return l.mayWait(p) || l.isOmitted(p) })
+}
+
+// unloadedBy returns a Pending for each reader that runs with another version of the file. before is the version at the
 // start of the run.
-func (l *timeline) pendingOf(c change, before string, readers []reader, earlier []Pending) (all []Pending) {
+func (l *timeline) unloadedBy(c change, before string, readers []reader, earlier []Pending) (all []Pending) {
 	for _, r := range readers {
-		p := newPending(c, r, readers)
-		server := knownServerOf(r.ID)
-		if setting := l.startOnly[c.path]; setting != "" && server.startOnly != nil {
-			p.Needs, p.startOnly = restart, setting
-		}
-		p.advisesRestart = server.reload == unreliableReload || (isSshd(r.ID) && hasSocket(l.host, r.ID))
+		p := l.withVerdict(newPending(c, r, readers))
 		p.Loaded = before
 		if c.cause == byRemoval {
 			p.RemovedFrom = l.Lineage
@@ -247,26 +252,27 @@ func (l *timeline) pendingOf(c change, before string, readers []reader, earlier 
 		}
 		isRestored := c.to != "" && c.to == p.Loaded
 		awaitsRestart := at >= 0 && earlier[at].Needs == restart
-		mayBePartlyLoaded := awaitsRestart && r.needs == reload && !earlier[at].ReloadSkipped
+		hasHadNoReload := at >= 0 && (earlier[at].ReloadSkipped || earlier[at].BreaksReload)
+		mayBePartlyLoaded := awaitsRestart && r.needs == reload && !hasHadNoReload
 		if isRestored && mayBePartlyLoaded { // a reload has taken all but the settings that need a restart
-			isRestored, p.Needs, p.startOnly, p.Loaded = false, reload, "", ""
+			isRestored, p = false, p.needingReload()
+			p.Loaded = ""
 		}
-		changesOnlyComments := l.onlyComments[c.path] && server.settings != ""
-		changesNoSetting := at < 0 && changesOnlyComments && !p.reloadsHarmlessly()
-		loadsOnlyAtStart := p.Needs == restart && r.ID != ""
-		hasMissedEdit := at < 0 && loadsOnlyAtStart && c.editedAt.After(startTimeOf(l.host, r.ID))
+		isEditedSinceStart := at < 0 && r.ID != "" && !c.editedAt.IsZero() && c.editedAt.After(startTimeOf(l.host, r.ID))
+		if isEditedSinceStart && p.Setting != "" && r.needs == reload { // the server may have reloaded the rest of that edit
+			p = p.needingReload()
+		}
+		hasMissedEdit := (isEditedSinceStart && p.Needs == restart) || (at < 0 && p.verdict.missedEdit)
+		changesOnlyComments := l.onlyComments[c.path] && servers.OfUnit(r.ID).Settings != ""
+		changesNoSetting := at < 0 && changesOnlyComments && l.unaskedAction(p) != reload
 		isByOwnTool := c.to == "" && !r.hasProcess // a command like `ufw allow` also applies its change
 		isUnchanged := isRestored || hasMissedEdit || isByOwnTool
-		isInEffect := isUnchanged || changesNoSetting
-		if !isInEffect && !l.mayWait(p) && !l.isOmitted(p) {
+		if !isUnchanged && !changesNoSetting {
 			all = append(all, p)
 		}
 	}
 	return all
 }
-
-// isSshd reports whether a unit is that of sshd, which does not survive a reload under its socket.
-func isSshd(unit string) bool { return unit == "ssh.service" || unit == "sshd.service" }
 
 // ignoredFor returns the patterns of ignore_checks that hold for a glyph.
 func (l *timeline) ignoredFor(key scrolls.Key) []string {

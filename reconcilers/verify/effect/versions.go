@@ -9,11 +9,12 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/replace"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/servers"
 )
 
 // This file compares the two versions of a file, to find the action that the change needs.
 
-// compareVersions records whether the file that t changes needs a restart, although its reader can reload, or the reverse.
+// compareVersions records whether the change that t makes to a file needs no restart, or no load at all.
 func (f *Forecast) compareVersions(t *port.Turn) {
 	if !t.Acts || !isSettingsTurn(t) {
 		return
@@ -21,13 +22,16 @@ func (f *Forecast) compareVersions(t *port.Turn) {
 	file, r := t.Resource, t.Replacement
 	if host.HoldsUnits(file) {
 		recordHarmless(f.needsNoRestart, file, differOnlyIn(managerSetting(), f.host, r))
-	} else if slices.ContainsFunc(knownServers, func(s knownServer) bool { return s.hasInDir(file) }) {
-		recordHarmless(f.onlyComments, file, differOnlyIn(comment(), f.host, r))
-	}
-	if setting := changedStartOnly(f.host, file, r.From, r.To); setting != "" {
-		f.startOnly[file] = setting
+	} else if at := slices.IndexFunc(servers.All(), func(s *servers.Server) bool { return hasInDir(s, file) }); at >= 0 {
+		comments := comment
+		if servers.All()[at].HasSemicolonComments {
+			comments = iniComment
+		}
+		recordHarmless(f.onlyComments, file, differOnlyIn(comments(), f.host, r))
 	}
 }
+
+var iniComment = pattern.Of(`(?m)^[ \t]*[#;].*\n?`)
 
 // recordHarmless records whether all changes of a file so far are harmless.
 func recordHarmless(byFile map[string]bool, file string, isHarmless bool) {

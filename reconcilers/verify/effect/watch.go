@@ -12,6 +12,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/rootfs"
 	"golem/reconcilers/system/configtest"
+	"golem/reconcilers/system/servers"
 	"golem/reconcilers/system/systemd"
 	"golem/scrolls"
 )
@@ -54,8 +55,8 @@ func (m *Monitor) newLines(ctx context.Context, u *watch, logs map[string]string
 	for file, link := range logs {
 		if size, isKnown := u.logSizes[file]; isKnown || isCreatedAfter(link, wallTime(u.at)) {
 			added := readLogFile(link, size, size+maxFileBytes)
-			if s := knownServerOf(u.unit); file == s.closedLog {
-				added = slices.DeleteFunc(added, func(l logLine) bool { return !s.isRefusal(l) })
+			if log := servers.OfUnit(u.unit).Log; file == log.ClosedFile {
+				added = slices.DeleteFunc(added, func(l logLine) bool { return !l.isRefusalIn(log) })
 			}
 			lines = append(lines, added...)
 			if info, err := os.Stat(link); err == nil && info.Size() > size+maxFileBytes {
@@ -154,7 +155,7 @@ func (m *Monitor) readErrors(ctx context.Context, u *watch) (rejection *rejectio
 		search, cure := m.blame(u, line, changed, unbuilt)
 		switch {
 		case search == "" || rejection != nil:
-		case b.server.isRefusal(line):
+		case line.isRefusalIn(b.log):
 			rejection = &rejectionError{u.verb, cure, quote}
 		default: // search the journal: a busy server may have logged the same error many lines ago
 			old, isComplete := m.journalBeforeRun(ctx, u.unit, "--grep="+search)

@@ -1,0 +1,9 @@
+package servers
+
+import "golem/reconcilers/system/settle"
+
+var _ = add(&Server{
+	Name: "dnsmasq", Units: "dnsmasq", Settings: "/etc/dnsmasq.conf /etc/dnsmasq.d/*",
+	Load:   Load{Reach: NoSettings},
+	AtRest: settle.Server{Program: "dnsmasq"},
+})

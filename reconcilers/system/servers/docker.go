@@ -1,0 +1,6 @@
+package servers
+
+var _ = add(&Server{
+	Name: "Docker", Units: "docker", Packages: "docker*", Settings: "/etc/docker/daemon.json",
+	Load: Load{Reach: SomeFiles},
+})

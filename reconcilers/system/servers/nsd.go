@@ -1,0 +1,8 @@
+package servers
+
+import "golem/internal/pattern"
+
+var _ = add(&Server{
+	Name: "NSD", Units: "nsd", Settings: "/etc/nsd/nsd.conf", Loads: pattern.Of(`^\s*zonefile:`),
+	Load: Load{Reach: SomeFiles},
+})

@@ -1,0 +1,6 @@
+package servers
+
+// A reload ends some exporters.
+var _ = add(&Server{
+	Name: "the exporters of Prometheus", Units: "prometheus*", Log: prometheusLog,
+})

@@ -1,0 +1,8 @@
+package servers
+
+import "golem/internal/pattern"
+
+var _ = add(&Server{
+	Name: "Tinyproxy", Units: "tinyproxy", Settings: "/etc/tinyproxy/tinyproxy.conf", Loads: pattern.Of(`(?i)^\s*filter\s`),
+	Load: Load{Reach: SomeFiles},
+})

@@ -1,0 +1,187 @@
+package effect
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"golem/reconcilers/host/rootfs"
+	"golem/reconcilers/port"
+	"golem/reconcilers/system/servers"
+)
+
+// This file asks a server's description how a run's changes get into effect. The description sees all the server's settings
+// before and after the run, since a setting may move between files, and another file may make a reload harmless.
+
+// A fileOfUnit is a changed file together with a service that reads it.
+type fileOfUnit struct{ unit, file string }
+
+// A verdict says what a known server needs for a changed file.
+type verdict struct {
+	servers.Verdict
+	price *servers.Price // of the unasked action; nil if that is harmless
+	// missedEdit is true if the change repairs a hand edit that the server has not loaded. It is only set beside a price.
+	missedEdit bool
+}
+
+// judge records the verdicts on some changes, for the services that isWanted accepts. The changes are in the order of the run.
+func (l *timeline) judge(ctx context.Context, changes []change, isWanted func(unit string) bool) {
+	byService := map[*service][]change{}
+	for _, c := range changes {
+		for _, r := range l.readers().readersOfChange(c) {
+			if r.isCertain && isWanted(r.ID) && servers.OfUnit(r.ID).Load.DependsOnSettings() {
+				byService[r.service] = append(byService[r.service], c)
+			}
+		}
+	}
+	if len(byService) == 0 {
+		return
+	}
+	before, after := l.viewsAround(changes)
+	for _, s := range l.readers().services {
+		if own := byService[s]; len(own) > 0 {
+			l.judgeService(ctx, s, own, before, after)
+		}
+	}
+}
+
+// viewsAround returns the host's files before and after some changes. In a plan the disk has the former, and in a run the latter.
+// A new content that is not known yet counts as unchanged, and an old one that is no longer known as empty.
+func (l *timeline) viewsAround(changes []change) (before, after view) {
+	disk := view{root: rootfs.Root(l.host.Root), maxBytes: maxSettingsBytes}
+	other := disk
+	other.replaced = map[string]fileVersion{}
+	if l.isRun {
+		for _, c := range slices.Backward(changes) {
+			other.replaced[c.path], _ = l.versionOf(c.path, c.replacement.From)
+		}
+		return other, disk
+	}
+	for _, c := range changes {
+		if version, isKnown := l.plannedVersion(c); isKnown {
+			other.replaced[c.path] = version
+		}
+	}
+	return disk, other
+}
+
+// plannedVersion returns the new content of a planned change. If the plan lacks that content, the run judges the file.
+func (l *timeline) plannedVersion(c change) (v fileVersion, isKnown bool) {
+	if c.replacement != nil {
+		v, isKnown = l.versionOf(c.path, c.replacement.To)
+	}
+	l.judgedInRun[c.path] = !isKnown
+	return v, isKnown
+}
+
+func (l *timeline) judgeService(ctx context.Context, s *service, changes []change, before, after view) {
+	server, root := servers.OfUnit(s.ID), rootfs.Root(l.host.Root)
+	loadedAt := sync.OnceValue(func() time.Time {
+		times := readLoadTimes(ctx, l.host, s.ID, 0)
+		return wallTime(max(times.started, times.reloaded))
+	})
+	c := &servers.Change{
+		Context: ctx, Host: l.host, Unit: s.ID, Processes: processesOf(root, s.ID), Resolve: after.real,
+		Before: settingsIn(before, s), After: settingsIn(after, s),
+		IsLoaded: func(file string) bool { return changeTimeOf(root, file).Before(loadedAt()) },
+	}
+	for _, own := range changes {
+		c.Files = append(c.Files, own.path)
+	}
+	verdicts := server.Verdicts(c)
+	var price *servers.Price
+	if !l.isRun { // a run judges only new servers, which have no clients, and files whose price the plan has
+		price = server.PriceOf(c)
+	}
+	for _, own := range changes {
+		key := fileOfUnit{s.ID, own.path}
+		v := l.verdicts[key]
+		v.Verdict = verdicts[own.path]
+		if price != nil {
+			v.price, v.missedEdit = price, !own.editedAt.IsZero() && own.editedAt.After(loadedAt())
+		}
+		l.verdicts[key] = v
+	}
+}
+
+// changeTimeOf returns when a file or its link was last changed. It is the present for a file that cannot be read.
+func changeTimeOf(root rootfs.Root, file string) time.Time {
+	var link, target unix.Stat_t
+	if unix.Lstat(root.Path(file), &link) != nil || unix.Stat(root.Path(file), &target) != nil {
+		return time.Now()
+	}
+	return time.Unix(0, max(link.Ctim.Nano(), target.Ctim.Nano()))
+}
+
+// judgeArrival records the verdict on a file of a service that the plan starts. The service's other files may be missing yet,
+// so only the file's own settings count. The run judges them all.
+func (l *timeline) judgeArrival(ctx context.Context, unit string, c change) {
+	server := servers.OfUnit(unit)
+	if !server.Load.DependsOnSettings() || server.Load.Syntax == nil {
+		return
+	}
+	version, _ := l.plannedVersion(c) // an unknown content has no settings
+	old := rootfs.Root(l.host.Root).Head(c.path, maxSettingsBytes)
+	verdicts := server.Verdicts(&servers.Change{
+		Context: ctx, Host: l.host, Unit: unit, Files: []string{c.path}, Resolve: func(file string) string { return file },
+		Before: server.Load.Syntax(c.path, old), After: server.Load.Syntax(c.path, version.text), IsLoaded: func(string) bool { return false },
+	})
+	l.verdicts[fileOfUnit{unit, c.path}] = verdict{Verdict: verdicts[c.path]}
+}
+
+// blockBrokenReloads makes all changed files of a server need a restart, if a change that breaks its reload stays unloaded.
+// That is so if an earlier run has left the change, if the change is a removal or a repair, or if it may wait. Any other such
+// change is refused.
+func (f *Forecast) blockBrokenReloads(ctx context.Context, w *port.World, changes []change, before map[string]string) {
+	earlier := f.earlier
+	if len(changes) > 0 {
+		earlier = f.verifiedEarlier(ctx, w)
+	}
+	staying := slices.DeleteFunc(slices.Clone(earlier), func(p Pending) bool {
+		return slices.ContainsFunc(changes, func(c change) bool { return c.path == p.Path && c.to == p.Loaded })
+	})
+	breaksReload := func(v verdict) bool { return v.Need == servers.BreaksReload }
+	if slices.ContainsFunc(slices.Collect(maps.Values(f.verdicts)), breaksReload) {
+		for _, c := range changes {
+			unloaded := f.unloadedBy(c, before[c.path], f.readers().readersOfChange(c), earlier)
+			staying = append(staying, slices.DeleteFunc(unloaded, f.mayBeRefused)...)
+		}
+	}
+	for _, p := range staying {
+		if !p.BreaksReload || f.hasTrigger(w, p) {
+			continue
+		}
+		for key, v := range f.verdicts {
+			if key.unit == p.Unit && !breaksReload(v) {
+				v.Verdict = servers.Verdict{Need: servers.BreaksReload, Setting: p.Setting}
+				f.verdicts[key] = v
+			}
+		}
+	}
+}
+
+// mayBeRefused reports whether a plan refuses a change that nothing loads.
+func (l *timeline) mayBeRefused(p Pending) bool {
+	return l.HasScroll && p.change.cause == byNewGlyph && !l.mayWait(p)
+}
+
+// withVerdict returns p with the needs that its server's description gives the change.
+func (l *timeline) withVerdict(p Pending) Pending {
+	load := servers.OfUnit(p.Unit).Load
+	p.verdict = l.verdicts[fileOfUnit{p.Unit, p.Path}]
+	p.advisesRestart = load.Reach == servers.SomeFiles || p.verdict.Need == servers.MayNeedStart || (load.DiesUnderSocket && hasSocket(l.host, p.Unit))
+	if p.verdict.Need >= servers.NeedsStart {
+		p.Needs, p.Setting, p.BreaksReload = restart, p.verdict.Setting, p.verdict.Need == servers.BreaksReload
+	}
+	return p
+}
+
+// needingReload returns p for a change of which the server lacks only the part that a reload loads.
+func (p Pending) needingReload() Pending {
+	p.Needs, p.Setting, p.BreaksReload, p.verdict.Verdict = reload, "", false, servers.Verdict{}
+	return p
+}
