@@ -43,6 +43,16 @@ func (c *Change) Ask(argv ...string) (string, error) {
 // Changed returns the settings that the run adds, changes or removes.
 func (c *Change) Changed() Settings { return c.Before.differingFrom(c.After) }
 
+// Removed returns those of some settings that their scope no longer has after the run. Many reloads keep such a setting's value.
+func (c *Change) Removed(names string) Settings {
+	after := c.After.Named(names)
+	return slices.DeleteFunc(c.Before.Named(names), func(old Setting) bool {
+		return slices.ContainsFunc(after, func(s Setting) bool {
+			return folded(s.Scope) == folded(old.Scope) && folded(s.Name) == folded(old.Name)
+		})
+	})
+}
+
 // Running returns the last of some settings before the run, if the server certainly runs with it. Use it for a setting that
 // protects clients, since one that is only on the disk protects nobody.
 func (c *Change) Running(names string) (s Setting, isSet bool) {
