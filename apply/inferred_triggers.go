@@ -3,6 +3,7 @@ package apply
 import (
 	"context"
 
+	"golem/reconcilers/port"
 	"golem/reconcilers/port/due"
 )
 
@@ -16,7 +17,9 @@ func (x *executor) inferTriggers(ctx context.Context) error {
 	for _, need := range needs {
 		t := x.plan.AddTriggerFor(need)
 		id := dueIDOf(t)
-		x.triggers.AddToUnit(id, t.Resource, t.Action, false)
+		if t.Sort == port.UnitSort {
+			x.triggers.AddToUnit(id, t.Resource, t.Action, false)
+		}
 		x.triggers.stored.bodies[id] = t.DueBody(false)
 		x.triggers.Request(id, due.Cause{Leaf: need.Leaf, Key: string(need.Key), Step: need.Step.ID})
 	}

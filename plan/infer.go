@@ -13,9 +13,14 @@ import (
 // An inferred trigger is a reload_on or restart_on that golem writes by itself, for a service that needs one. From then on,
 // the plan and the run treat that trigger like any other (docs/design/effect.md).
 
-// InferredTrigger returns a trigger of a leaf for a unit that the scroll may not declare.
+// InferredTrigger returns a trigger of a leaf for a unit that the scroll may not declare, or for a program that loads files.
 func InferredTrigger(leaf, unit string, t port.Trigger) Trigger {
-	return Trigger{Trigger: t, Leaf: leaf, Glyph: triggers.InferredGlyph(unit), Sort: port.UnitSort, Resource: unit, Shared: true, IsInferred: true}
+	inferred := Trigger{Trigger: t, Leaf: leaf, Glyph: triggers.InferredGlyph(unit), Sort: port.UnitSort, Resource: unit, Shared: true, IsInferred: true}
+	if inferred.runsCommand() {
+		inferred.Glyph = effect.LoaderGlyph(unit)
+		inferred.Sort = port.FormOf(inferred.Glyph).Sort
+	}
+	return inferred
 }
 
 // addInferredTriggers gives each change the trigger that the forecast finds missing.
@@ -29,15 +34,29 @@ func (pl *planner) addInferredTriggers() {
 	mayRemoveUnit := slices.ContainsFunc(turns, func(t *port.Turn) bool { return port.TraitsOfSort(t.Sort).IsPackage && t.Removes() })
 	for _, need := range p.forecast.Infer(pl.Context, pl.World, turns) {
 		t := p.triggerFor(need.Leaf, need.Units, need.Trigger())
-		if need.IsRemoval && (isGone[need.Leaf] || mayRemoveUnit) { // only the cleanup knows whether the unit goes, too
+		leavesLast := need.IsRemoval && (isGone[need.Leaf] || mayRemoveUnit) // only the cleanup knows whether the unit goes, too
+		switch {
+		case t.runsCommand() && pl.hasLeavingCommand(need):
+			continue
+		case t.runsCommand() && leavesLast:
+			t.Leaf, t.Removed = WaveLeaf, true
+		case leavesLast:
 			t.Leaf, t.Glyph, t.Removed = WaveLeaf, triggers.UnitGlyph(t.Resource), true
-		} else {
+		default:
 			t.Leaf = pl.leafThatReloads(t)
 		}
 		p.addInferred(t)
 		pl.warnOfPrice(need)
 		p.forecast.AddWritten(effect.WrittenTrigger{Watch: triggers.Of(t.Trigger, t.Glyph), Resource: t.Resource})
 	}
+}
+
+// hasLeavingCommand reports whether the run removes a file together with the command that has loaded the file, and undoes that command.
+func (pl *planner) hasLeavingCommand(need effect.Need) bool {
+	return need.IsRemoval && slices.ContainsFunc(pl.plan.oldApplied, func(was *state.Applied) bool {
+		isUndone := pl.newVersionOf(was) == nil && port.TypeOfGlyph(was.Glyph).FiresAsStep(was.Glyph)
+		return isUndone && triggers.OfCommand(was.Glyph).Covers(need.Key)
+	})
 }
 
 // warnOfPrice tells once what an inferred action costs a client.

@@ -10,8 +10,6 @@ import (
 	"golem/e2e/steady"
 )
 
-const caFile = "/usr/local/share/ca-certificates/office.crt"
-
 func TestTheBaseSystem(t *testing.T) {
 	t.Parallel()
 	m := machine.Boot(t)
@@ -142,9 +140,6 @@ func (f waitingFile) waits(m *machine.Machine) {
 }
 
 func testFilesThatWait(_ *testing.T, m *machine.Machine) {
-	m.Sh(`: >/etc/ca-certificates.conf; find /etc/ssl/certs -type l -delete # which makes each update quick
-cd /root; for n in 0 1 2; do openssl req -x509 -newkey ed25519 -nodes -subj /CN=office$n -keyout key -out $n.crt; done
-cp 0.crt /usr/local/share/ca-certificates/`)
 	for _, f := range []waitingFile{
 		{"/etc/sysctl.d/a.conf", `"net.core.somaxconn = 60<N>\n"`, "sysctl -p /etc/sysctl.d/a.conf", "grep 60<N> /proc/sys/net/core/somaxconn"},
 		{"/etc/tmpfiles.d/a.conf", `"d /run/a 070<N> daemon\n"`, "systemd-tmpfiles --create a.conf", "stat -c %a /run/a | grep 70<N>"},
@@ -152,7 +147,6 @@ cp 0.crt /usr/local/share/ca-certificates/`)
 			"/etc/systemd/system.conf.d/a.conf", `"[Manager]\nDefaultTasksMax=90<N>\n"`,
 			"systemctl daemon-reload", "systemctl show | grep DefaultTasksMax=90<N>",
 		},
-		{caFile, `file("/root/<N>.crt")`, "update-ca-certificates", "openssl verify -no-CApath -CAfile /etc/ssl/certs/ca-certificates.crt /root/<N>.crt"},
 	} {
 		f.waits(m)
 	}

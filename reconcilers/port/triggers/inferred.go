@@ -24,3 +24,15 @@ func InferredGlyph(unit string) *scrolls.Glyph {
 
 // IsInferred reports whether a glyph comes from InferredGlyph.
 func IsInferred(g *scrolls.Glyph) bool { return port.IsTrue(g, inferredAttr) }
+
+// LoaderGlyph returns the glyph of a command that golem runs unasked for the files in a directory. Its name has a space, so that it
+// differs from the usual names of a scroll's commands.
+func LoaderGlyph(program string, argv []string, dir string) *scrolls.Glyph {
+	kind, name := port.KindOf("command"), program+" (unasked)"
+	run := make([]any, len(argv))
+	for i, word := range argv {
+		run[i] = word
+	}
+	attrs := scrolls.Attrs{kind.LabelAttr: name, "run": run, "triggered_by": []any{dir}, "description": program}
+	return &scrolls.Glyph{Kind: kind.Name, Key: scrolls.MakeKey(kind.Name, name), Attrs: attrs}
+}

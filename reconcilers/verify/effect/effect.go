@@ -144,6 +144,7 @@ func describe(files []Pending, format string) Finding {
 	}
 	if s := files[0].commandSubsystem(); s != nil {
 		f.Reason, f.Fix = fmt.Sprintf("The change of %s takes effect only after %q.", subject, s.command), s.command
+		f.Reason = strings.TrimSpace(f.Reason + " " + whyNotUnasked(files))
 	}
 	if s := files[0].subsystem(); s != nil && s.isNetwork {
 		f.Reason += " The next boot would load it untested, so --confirm-within proves nothing."
@@ -164,7 +165,7 @@ func whyNotUnasked(files []Pending) string {
 		}
 		return fmt.Sprintf("golem does not know whether a reload applies the setting %q.", files[i].verdict.Setting)
 	}
-	if price := files[0].verdict.price; price != nil && price.Action == neededAction(files) {
+	if price := files[0].verdict.price; price != nil && (price.Action != reload || neededAction(files) == reload) {
 		return price.Sentences()
 	}
 	return ""

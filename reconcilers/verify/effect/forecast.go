@@ -26,8 +26,6 @@ type Forecast struct {
 	// tablesBefore has the tables that Postfix uses before the run, if the run changes main.cf.
 	tablesBefore []table
 	harms        []port.Harm
-	// inferred has the files for which the plan has an inferred trigger.
-	inferred map[fileOfUnit]bool
 }
 
 // A Run describes the run that a Forecast is for.
@@ -51,11 +49,11 @@ type WrittenTrigger struct {
 func NewForecast(w *port.World, stored string, run Run) *Forecast {
 	return &Forecast{
 		timeline: timeline{
-			Run: run, host: w.Host, blobs: w.Blobs,
+			Run: run, host: w.Host, world: w, blobs: w.Blobs,
 			needsNoRestart: map[string]bool{}, onlyComments: map[string]bool{}, sysctlBefore: map[string]string{},
-			verdicts: map[fileOfUnit]verdict{}, judgedInRun: map[string]bool{},
+			verdicts: map[fileOfUnit]verdict{}, judgedInRun: map[string]bool{}, inferred: map[fileOfUnit]bool{},
 		},
-		stored: stored, earlier: decodePending(w, stored), inferred: map[fileOfUnit]bool{},
+		stored: stored, earlier: decodePending(w, stored),
 	}
 }
 

@@ -106,6 +106,9 @@ func unloadedFault(w *port.World, files []Pending) fault {
 	first, subject := files[0], andMore(host.Quoted(files[0].Path), len(files))
 	f := fault{change: first.change, finding: Finding{Unit: first.Unit}}
 	f.harm = fmt.Sprintf("%s reads %s only at a %s, and no trigger asks for one", first.Unit, subject, neededAction(files))
+	if s := first.commandSubsystem(); s != nil {
+		f.harm = fmt.Sprintf("the change of %s takes effect only after %q, and no trigger runs that", subject, s.command)
+	}
 	if i := slices.IndexFunc(files, func(p Pending) bool { return p.Setting != "" }); i >= 0 {
 		f.harm = fmt.Sprintf("%s applies the setting %q only at a restart, and no trigger asks for one. ", first.Unit, files[i].Setting)
 		if files[i].BreaksReload {
@@ -117,9 +120,6 @@ func unloadedFault(w *port.World, files []Pending) fault {
 			first.Unit, subject, whyNotUnasked(files), restartCost)
 	} else if why := whyNotUnasked(files); why != "" {
 		f.harm += ". " + strings.TrimSuffix(why, ".")
-	}
-	if s := first.commandSubsystem(); s != nil {
-		f.harm = fmt.Sprintf("the change of %s takes effect only after %q, and no trigger runs that", subject, s.command)
 	}
 	if needsReboot(files) {
 		f.harm = fmt.Sprintf("%s reads %s only at the next boot", first.Unit, subject)

@@ -17,9 +17,10 @@ import (
 	"golem/state"
 )
 
-// A Need is a reload or restart that a change requires, and that golem does although no written trigger names the change.
+// A Need is a reload, a restart or a command that a change requires, and that golem does although no written trigger names the change.
 type Need struct {
-	// Units has the service that reads the file, and then the units that pass the action on to that service.
+	// Units has the service that reads the file, and then the units that pass the action on to that service. For a command, it has
+	// the program.
 	Units  []string
 	Action string
 	Key    scrolls.Key
@@ -38,6 +39,9 @@ func (n Need) Trigger() port.Trigger {
 
 func (p Pending) need(action string) Need {
 	n := Need{Units: p.units(), Action: action, Key: p.Key, Step: p.change.step, Leaf: p.change.leaf, IsRemoval: p.change.cause == byRemoval}
+	if action == runLoader {
+		n.Units = []string{p.commandSubsystem().program}
+	}
 	if price := p.verdict.price; price != nil {
 		n.Price = price.Sentences()
 	}
@@ -96,7 +100,7 @@ func (f *Forecast) needsOf(ctx context.Context, w *port.World, c change, before 
 		f.judgeArrival(ctx, r.ID, c)
 	}
 	for _, p := range f.pendingOf(c, "", readers, nil) {
-		if f.lacksTrigger(w, p) {
+		if p.Unit != "" && f.lacksTrigger(w, p) {
 			needs = append(needs, p.need(p.firstAction()))
 		}
 	}
@@ -107,9 +111,11 @@ func (f *Forecast) needsOf(ctx context.Context, w *port.World, c change, before 
 // repeats the action of the run that it undoes, whatever that costs by now.
 func (l *timeline) unaskedAction(p Pending) string {
 	action := servers.OfUnit(p.Unit).Load.Unasked
-	switch {
+	switch s := p.commandSubsystem(); {
 	case p.verdict.price != nil && !l.IsRollback:
 		return ""
+	case s != nil && s.unasked != nil:
+		return runLoader
 	case action == restart && p.change.cause == byRemoval && !l.IsRollback: // undeclaring restarts no service
 		return ""
 	case action == restart, p.Needs == reload && !p.advisesRestart:
@@ -134,7 +140,7 @@ func (p Pending) firstAction() string {
 
 // lacksTrigger reports whether a service certainly reads a file, and no written trigger reloads that service for the file.
 func (l *timeline) lacksTrigger(w *port.World, p Pending) bool {
-	return p.isCertain() && p.Unit != "" && !l.hasTrigger(w, p)
+	return p.isCertain() && !l.hasTrigger(w, p)
 }
 
 // arrivals has the packages that a plan installs, and the services that it starts, up to some turn.

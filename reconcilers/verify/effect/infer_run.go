@@ -20,10 +20,12 @@ func (m *Monitor) addUnjudged(t *port.Turn, at time.Duration) {
 	}
 }
 
-func (m *Monitor) isNew(unit string) bool { return !slices.Contains(m.activeBefore, unit) }
+func (m *Monitor) isNew(unit string) bool {
+	return unit != "" && !slices.Contains(m.activeBefore, unit)
+}
 
-// Infer returns the needs of the services that this run has started, for the files that it has changed since. It returns an error
-// for a change that the plan would have refused, had it known the content.
+// Infer returns the needs of the services that this run has started, and of the loaders that it has installed, for the files that it
+// has changed since. It returns an error for a change that the plan would have refused, had it known the content.
 func (m *Monitor) Infer(ctx context.Context) (needs []Need, _ error) {
 	unjudged := m.unjudged
 	m.unjudged = nil
@@ -34,17 +36,26 @@ func (m *Monitor) Infer(ctx context.Context) (needs []Need, _ error) {
 		return nil, nil
 	}
 	m.mayHaveNewReaders = false
-	if !slices.ContainsFunc(activeUnits(m.host, "*.service"), m.isNew) {
+	hasLoader := func(c change) bool { return subsystemOf(c.path) != nil && subsystemOf(c.path).unasked != nil }
+	if !slices.ContainsFunc(activeUnits(m.host, "*.service"), m.isNew) && !slices.ContainsFunc(unjudged, hasLoader) {
 		return nil, nil
 	}
 	m.judge(ctx, unjudged, m.isNew)
+	actionFor := func(p Pending) string {
+		if m.isNew(p.Unit) {
+			return p.firstAction()
+		} else if p.Unit == "" {
+			return m.unaskedAction(p)
+		}
+		return ""
+	}
 	unloaded := slices.DeleteFunc(m.pendingFiles(m.earlier), func(p Pending) bool {
 		isWritten := p.change.to != "" && p.change.cause != byRemoval
-		isForNewService := isWritten && m.isNew(p.Unit)
-		return !isForNewService || !m.lacksTrigger(m.world, p) || m.isLoaded(p)
+		canBeLoaded := isWritten && actionFor(p) != ""
+		return !canBeLoaded || !m.lacksTrigger(m.world, p) || m.isLoaded(p)
 	})
 	for _, p := range stillPending(ctx, m.world, unloaded) {
-		needs = append(needs, p.need(p.firstAction()))
+		needs = append(needs, p.need(actionFor(p)))
 	}
 	return needs, nil
 }
@@ -54,9 +65,10 @@ func (m *Monitor) judgeLateContent(ctx context.Context, changes []change) error 
 	m.judge(ctx, changes, func(unit string) bool { return !m.isNew(unit) })
 	for _, c := range changes {
 		for _, p := range m.pendingOf(c, c.from, m.readers().readersOfChange(c), m.earlier) {
-			lacksTrigger := m.forecast.inferred[fileOfUnit{p.Unit, p.Path}] || m.lacksTrigger(m.world, p)
 			mayNeedStart := p.verdict.Need != servers.NeedsLoad && !m.isNew(p.Unit)
-			if mayNeedStart && lacksTrigger && m.mayBeRefused(p) {
+			harmsLoader := p.Unit == "" && p.verdict.price != nil
+			isUnloadable := mayNeedStart || harmsLoader
+			if isUnloadable && !m.hasOwnTrigger(p) && m.mayBeRefused(p) {
 				return &unloadedError{unloadedFault(m.world, []Pending{p})}
 			}
 		}

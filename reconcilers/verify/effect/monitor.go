@@ -34,7 +34,6 @@ type Monitor struct {
 	HasChecks bool
 
 	forecast       *Forecast
-	world          *port.World
 	root           rootfs.Root
 	failsLeaves    bool
 	hasBind        bool // BIND was installed before the run
@@ -72,9 +71,9 @@ func (f *Forecast) Monitor(ctx context.Context, w *port.World, ignore []string, 
 		timeline: timeline{
 			Run: f.Run, host: w.Host, isRun: true, ignore: slices.Concat(ignore, f.ignore), needsNoRestart: f.needsNoRestart, index: f.index,
 			writtenTriggers: f.writtenTriggers, omitted: f.omitted, sysctlBefore: f.sysctlBefore, onlyComments: f.onlyComments,
-			verdicts: f.verdicts, judgedInRun: f.judgedInRun, blobs: w.Blobs,
+			verdicts: f.verdicts, judgedInRun: f.judgedInRun, inferred: f.inferred, world: w, blobs: w.Blobs,
 		},
-		forecast: f, world: w, root: rootfs.Root(w.Host.Root), failsLeaves: failsLeaves, began: host.MonotonicNow(),
+		forecast: f, root: rootfs.Root(w.Host.Root), failsLeaves: failsLeaves, began: host.MonotonicNow(),
 		earlier: f.verifiedEarlier(ctx, w), firstLogSizes: map[string]int64{}, suspended: map[string]leafState{},
 		recoveredAt: map[string]time.Time{}, triggerKeys: map[string]scrolls.Key{}, activeBefore: activeUnits(w.Host, "*.service"),
 		served: map[string]bool{},

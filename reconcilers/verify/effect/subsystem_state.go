@@ -71,7 +71,7 @@ func bundleMatches(h *host.Host, file, text string) bool {
 	if text == "" {
 		return root.Link("/etc/ssl/certs/"+strings.TrimSuffix(path.Base(file), ".crt")+".pem") != file
 	}
-	return strings.Contains(root.Read("/etc/ssl/certs/ca-certificates.crt"), strings.TrimSpace(text))
+	return strings.Contains(root.Read(caBundle), strings.TrimSpace(text))
 }
 
 // tmpfilesRule captures the type, path, mode and owner of a rule that creates a literal path, and not only at boot.

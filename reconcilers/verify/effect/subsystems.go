@@ -14,14 +14,12 @@ import (
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/triggers"
 	"golem/reconcilers/system/apparmor"
+	"golem/reconcilers/system/servers"
 	"golem/reconcilers/system/unitfiles"
 	"golem/scrolls"
 )
 
-const (
-	caDir    = "/usr/local/share/ca-certificates"
-	networkd = "systemd-networkd.service"
-)
+const networkd = "systemd-networkd.service"
 
 // A subsystem is a part of the base system that loads its files only on request.
 type subsystem struct {
@@ -33,10 +31,32 @@ type subsystem struct {
 	// loaders matches the command lines that load the files.
 	loaders   func() *regexp.Regexp
 	isNetwork bool
+	// unasked is set if golem loads the files without a trigger.
+	unasked *loader
 
 	// Each subsystem has one of these two ways to see that anybody has loaded a file; see subsystem_state.go.
 	matches     func(h *host.Host, file, text string) bool
 	loadedAfter func(ctx context.Context, h *host.Host, at time.Duration) bool
+}
+
+// A loader is a command that golem runs unasked, since it costs no client anything.
+type loader struct {
+	argv []string
+	dir  string // has all the files that the command loads
+	// price returns the harm that the command would do for a new version of a file, or nil.
+	price func(root rootfs.Root, file fileVersion, isRun bool) *servers.Price
+}
+
+// runLoader is the action of a Need for a subsystem's loader.
+const runLoader = "run"
+
+// LoaderGlyph returns the command for a Need with the action "run". program is the Need's only unit.
+func LoaderGlyph(program string) *scrolls.Glyph {
+	var l loader
+	if at := slices.IndexFunc(subsystems, func(s *subsystem) bool { return s.program == program && s.unasked != nil }); at >= 0 {
+		l = *subsystems[at].unasked
+	}
+	return triggers.LoaderGlyph(program, l.argv, l.dir)
 }
 
 var sysctlFile = pattern.Of(`^/etc/sysctl(\.d/[^/]+)?\.conf$`)
@@ -80,7 +100,7 @@ var subsystems = []*subsystem{
 	{
 		name: "ca-certificates", files: pattern.Of(`^` + caDir + `/.+\.crt$`),
 		program: "update-ca-certificates", command: "update-ca-certificates",
-		loaders: pattern.Of(`update-ca-certificates`), matches: bundleMatches,
+		loaders: pattern.Of(`update-ca-certificates`), matches: bundleMatches, unasked: authoritiesLoader,
 	},
 }
 

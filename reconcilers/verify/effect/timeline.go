@@ -129,6 +129,7 @@ type action struct {
 type timeline struct {
 	Run
 	host   *host.Host
+	world  *port.World
 	ignore []string // the patterns of ignore_checks for the whole run
 	// writtenTriggers has the triggers of the scroll, also those of the glyphs that the run leaves out.
 	writtenTriggers []WrittenTrigger
@@ -144,6 +145,8 @@ type timeline struct {
 	// onlyComments has the changed files whose versions differ only in comments and empty lines.
 	onlyComments map[string]bool
 	verdicts     map[fileOfUnit]verdict
+	// inferred has the files for which the plan has an inferred trigger.
+	inferred map[fileOfUnit]bool
 	// judgedInRun has the changed files whose new content the plan lacks.
 	judgedInRun map[string]bool
 	index       *readerIndex // nil until needed
@@ -264,7 +267,8 @@ func (l *timeline) unloadedBy(c change, before string, readers []reader, earlier
 		}
 		hasMissedEdit := (isEditedSinceStart && p.Needs == restart) || (at < 0 && p.verdict.missedEdit)
 		changesOnlyComments := l.onlyComments[c.path] && servers.OfUnit(r.ID).Settings != ""
-		changesNoSetting := at < 0 && changesOnlyComments && l.unaskedAction(p) != reload
+		reloadsHarmlessly := p.verdict.price == nil && l.unaskedAction(p) == reload
+		changesNoSetting := at < 0 && changesOnlyComments && !reloadsHarmlessly
 		isByOwnTool := c.to == "" && !r.hasProcess // a command like `ufw allow` also applies its change
 		isUnchanged := isRestored || hasMissedEdit || isByOwnTool
 		if !isUnchanged && !changesNoSetting {

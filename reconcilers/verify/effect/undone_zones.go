@@ -28,8 +28,8 @@ func (u Undo) UnloadedZones(ctx context.Context, w *port.World, stored string) (
 	}
 	sinceBoot := func(t time.Time) time.Duration { return max(0, host.MonotonicNow()-time.Since(t)) }
 	m := &Monitor{
-		timeline: timeline{host: w.Host, isRun: true, Run: Run{Ignored: ignoreNothing}},
-		world:    w, root: root, began: sinceBoot(u.RunBegan), earlier: decodePending(w, stored),
+		timeline: timeline{host: w.Host, world: w, isRun: true, Run: Run{Ignored: ignoreNothing}},
+		root:     root, began: sinceBoot(u.RunBegan), earlier: decodePending(w, stored),
 	}
 	for _, s := range u.Steps {
 		if s.Sort != port.PathSort || len(s.Glyphs) == 0 || !m.isLive() {

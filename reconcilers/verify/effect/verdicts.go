@@ -1,6 +1,7 @@
 package effect
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -33,8 +34,12 @@ func (l *timeline) judge(ctx context.Context, changes []change, isWanted func(un
 	byService := map[*service][]change{}
 	for _, c := range changes {
 		for _, r := range l.readers().readersOfChange(c) {
-			if r.isCertain && isWanted(r.ID) && servers.OfUnit(r.ID).Load.DependsOnSettings() {
+			server := servers.OfUnit(r.ID)
+			l.compareComments(server, c)
+			if r.isCertain && isWanted(r.ID) && server.Load.DependsOnSettings() {
 				byService[r.service] = append(byService[r.service], c)
+			} else if s := subsystemOf(c.path); r.ID == "" && s != nil && s.unasked != nil {
+				l.judgeForLoader(s.unasked, c)
 			}
 		}
 	}
@@ -47,6 +52,18 @@ func (l *timeline) judge(ctx context.Context, changes []change, isWanted func(un
 			l.judgeService(ctx, s, own, before, after)
 		}
 	}
+}
+
+func (l *timeline) judgeForLoader(unasked *loader, c change) {
+	root := rootfs.Root(l.host.Root)
+	version := fileVersion{text: root.Read(c.path)}
+	if !l.isRun {
+		if version, _ = l.plannedVersion(c); version.target != "" { // an unknown content has no price yet
+			version.text = root.Read(version.target)
+		}
+	}
+	key := fileOfUnit{"", c.path}
+	l.verdicts[key] = verdict{price: cmp.Or(l.verdicts[key].price, unasked.price(root, version, l.isRun))}
 }
 
 // viewsAround returns the host's files before and after some changes. In a plan the disk has the former, and in a run the latter.
@@ -121,6 +138,7 @@ func changeTimeOf(root rootfs.Root, file string) time.Time {
 // so only the file's own settings count. The run judges them all.
 func (l *timeline) judgeArrival(ctx context.Context, unit string, c change) {
 	server := servers.OfUnit(unit)
+	l.compareComments(server, c)
 	if !server.Load.DependsOnSettings() || server.Load.Syntax == nil {
 		return
 	}
@@ -177,7 +195,16 @@ func (l *timeline) withVerdict(p Pending) Pending {
 	if p.verdict.Need >= servers.NeedsStart {
 		p.Needs, p.Setting, p.BreaksReload = restart, p.verdict.Setting, p.verdict.Need == servers.BreaksReload
 	}
+	// Only a written reload_on is believed, and not the reload for another file.
+	if p.verdict.Need == servers.MayNeedStart && p.change.cause != byRemoval && !l.hasOwnTrigger(p) {
+		p.Needs = restart
+	}
 	return p
+}
+
+// hasOwnTrigger reports whether a trigger that golem has not inferred loads a file.
+func (l *timeline) hasOwnTrigger(p Pending) bool {
+	return !l.inferred[fileOfUnit{p.Unit, p.Path}] && l.hasTrigger(l.world, p)
 }
 
 // needingReload returns p for a change of which the server lacks only the part that a reload loads.

@@ -14,21 +14,23 @@ import (
 
 // This file compares the two versions of a file, to find the action that the change needs.
 
-// compareVersions records whether the change that t makes to a file needs no restart, or no load at all.
+// compareVersions records whether the change that t makes to a unit's file needs no restart.
 func (f *Forecast) compareVersions(t *port.Turn) {
-	if !t.Acts || !isSettingsTurn(t) {
+	if t.Acts && isSettingsTurn(t) && host.HoldsUnits(t.Resource) {
+		recordHarmless(f.needsNoRestart, t.Resource, f.differOnlyIn(managerSetting(), t.Replacement))
+	}
+}
+
+// compareComments records whether a planned change of a known server's file concerns only comments.
+func (l *timeline) compareComments(server *servers.Server, c change) {
+	if l.isRun || server.Settings == "" || c.replacement == nil {
 		return
 	}
-	file, r := t.Resource, t.Replacement
-	if host.HoldsUnits(file) {
-		recordHarmless(f.needsNoRestart, file, differOnlyIn(managerSetting(), f.host, r))
-	} else if at := slices.IndexFunc(servers.All(), func(s *servers.Server) bool { return hasInDir(s, file) }); at >= 0 {
-		comments := comment
-		if servers.All()[at].HasSemicolonComments {
-			comments = iniComment
-		}
-		recordHarmless(f.onlyComments, file, differOnlyIn(comments(), f.host, r))
+	comments := comment
+	if server.HasSemicolonComments {
+		comments = iniComment
 	}
+	recordHarmless(l.onlyComments, c.path, l.differOnlyIn(comments(), c.replacement))
 }
 
 var iniComment = pattern.Of(`(?m)^[ \t]*[#;].*\n?`)
@@ -45,9 +47,9 @@ var managerSetting = pattern.Of(`(?m)^(\s*#.*\n)*\s*(\[\w+\]|(Description|Docume
 	`Memory(Max|High|Low|Min|Limit)|CPU(Quota|Weight)|TasksMax|Exec(Condition|StartPre|StartPost|Reload|Stop|StopPost))\s*=.*)$`)
 
 // differOnlyIn reports whether the two versions of a file differ only in blanks, and in the lines that a pattern matches.
-func differOnlyIn(lines *regexp.Regexp, h *host.Host, r *replace.Replacement) bool {
+func (l *timeline) differOnlyIn(lines *regexp.Regexp, r *replace.Replacement) bool {
 	settings := func(text string) []string { return strings.Fields(lines.ReplaceAllString(text, "")) }
-	before, knowsBefore := contentOf(h, r.Path, r.From)
-	after, knowsAfter := contentOf(h, r.Path, r.To)
+	before, knowsBefore := l.textOf(r.Path, r.From)
+	after, knowsAfter := l.textOf(r.Path, r.To)
 	return knowsBefore && knowsAfter && slices.Equal(settings(before), settings(after))
 }
