@@ -10,7 +10,9 @@ import (
 	"golem/internal/pattern"
 	"golem/internal/phrases"
 	"golem/reconcilers/host"
+	"golem/reconcilers/host/rootfs"
 	"golem/reconcilers/port/triggers"
+	"golem/reconcilers/system/servers"
 	"golem/reconcilers/system/systemd"
 	"golem/scrolls"
 )
@@ -22,6 +24,8 @@ type watch struct {
 	packages []*item // packages that extend the service's program
 	// canReload is true if the service supports a reload. A changed unit, environment or executable still needs a restart.
 	canReload bool
+	// needsStart has the paths with a setting that the server's reload does not load.
+	needsStart map[string]bool
 }
 
 // addServices declares each program's services, with the changes that must reload or restart them. It adds a remark for
@@ -41,7 +45,8 @@ func (c *drafter) addServices() error {
 			continue
 		}
 		it.watch = c.watchOf(name, it.leaf)
-		it.watch.canReload = u.CanReload
+		it.watch.canReload = u.CanReload && servers.OfUnit(name).Load.HasUsefulReload()
+		it.watch.needsStart = c.needingStart(name, it.watch.paths)
 		if u.File == "disabled" && slices.ContainsFunc(u.TriggeredBy, c.isListening) { // socket-activated: a reload can kill sshd
 			delete(it.attrs, "state")
 			it.watch.canReload = false
@@ -49,6 +54,18 @@ func (c *drafter) addServices() error {
 		}
 	}
 	return c.remarkOnFailed()
+}
+
+// needingStart returns those of a unit's paths whose present settings need a start, or may, by the server's description.
+func (c *drafter) needingStart(unit string, paths map[string]bool) map[string]bool {
+	server, needsStart := servers.OfUnit(unit), map[string]bool{}
+	for p := range paths {
+		if server.Load.Reach == servers.SomeSettings || slices.Contains(server.Load.FilesReadAtStart(), p) {
+			v := server.VerdictOnFile(c.ctx, c.w.Host, unit, p, "", rootfs.Root(c.w.Host.Root).Read(p))
+			needsStart[p] = v.Need >= servers.NeedsStart || v.Err != nil
+		}
+	}
+	return needsStart
 }
 
 // isDaemon reports whether a unit is a service that stays active, and so needs a reload or restart after a change.
@@ -223,18 +240,16 @@ func (w *watch) triggers(items []*item) (reload, restart []string) {
 			continue
 		}
 		isInDir := slices.ContainsFunc(w.dirs, func(dir string) bool { return host.Beneath(p, dir) })
-		needsOwnEntry := !isInDir || (w.canReload && readAtStart().MatchString(p))
-		if needsOwnEntry {
-			add(isReadAtStart(it), triggers.EntryFor(it.key()))
+		needsStart := w.needsStart[p] || readAtStart().MatchString(p)
+		if !isInDir || (w.canReload && needsStart) {
+			add(needsStart || isReadAtStart(it), triggers.EntryFor(it.key()))
 		}
 	}
 	return reload, restart
 }
 
-// readAtStart matches files whose changes need a restart. The reloads of PostgreSQL and Postfix succeed, but ignore
-// settings like listen_addresses and inet_protocols.
-var readAtStart = pattern.Of(`^/etc/default/|[./]env(ironment)?$|\.(service|socket|timer)$|^/(opt|srv|home|usr/local/(s?bin|lib))/.*\.(py|js|rb|php|pl|jar)$|` +
-	`^/etc/postgresql/.*/(postgresql|conf\.d/.*)\.conf$|^/etc/postfix/main\.cf$`)
+// readAtStart matches files whose changes need a restart of any service.
+var readAtStart = pattern.Of(`^/etc/default/|[./]env(ironment)?$|\.(service|socket|timer)$|^/(opt|srv|home|usr/local/(s?bin|lib))/.*\.(py|js|rb|php|pl|jar)$`)
 
 // isReadAtStart reports whether a change of the item needs a restart, as for a unit, an environment file or a program.
 func isReadAtStart(it *item) bool {

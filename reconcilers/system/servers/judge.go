@@ -116,6 +116,18 @@ func (s *Server) Verdicts(c *Change) map[string]Verdict {
 	return verdicts
 }
 
+// VerdictOnFile judges two texts of one file, without the server's other files, and without asking the server.
+func (s *Server) VerdictOnFile(ctx context.Context, h *host.Host, unit, file, before, after string) Verdict {
+	c := &Change{
+		Context: ctx, Host: h, Unit: unit, Files: []string{file},
+		Resolve: func(file string) string { return file }, IsLoaded: func(string) bool { return false },
+	}
+	if s.Load.Syntax != nil {
+		c.Before, c.After = s.Load.Syntax(file, before), s.Load.Syntax(file, after)
+	}
+	return s.Verdicts(c)[file]
+}
+
 func (l Load) isKnownToReload(s Setting) bool {
 	return l.Reloads == "" || s.Is(l.Reloads) || (l.AlsoReloads != nil && l.AlsoReloads(s))
 }

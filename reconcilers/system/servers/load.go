@@ -76,6 +76,9 @@ type Cost struct {
 	Applies func(*Change) (bool, error)
 }
 
+// HasUsefulReload reports whether golem has no reason to advise a restart in place of every reload.
+func (l Load) HasUsefulReload() bool { return l.Reach == AllSettings || l.Reach == SomeSettings }
+
 // FilesReadAtStart returns the globs of the files that only a start reads.
 func (l Load) FilesReadAtStart() (globs []string) {
 	for _, start := range l.Starts {
