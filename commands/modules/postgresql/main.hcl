@@ -89,7 +89,7 @@ precondition {
 
 apt "postgresql" {}
 
-file "settings" {
+file "settings" { # a setting that only a start loads goes into start_settings
   for_each = local.files
   when     = length(each.value) > 0
   path     = each.key
