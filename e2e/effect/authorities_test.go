@@ -85,12 +85,14 @@ func testUndoneAuthority(_ *testing.T, m *machine.Machine) {
 
 func testHarmfulUpdate(t *testing.T, m *machine.Machine) {
 	m.Sh("cd /root; openssl x509 -in 1.crt -outform DER -out der; cat 1.crt key >both")
-	for _, source := range []string{"der", "both"} {
+	for source, says := range map[string]string{"der": "no certificate in PEM format", "both": "it has a key"} {
 		declare(m, "", fmt.Sprintf("file %q {\n source = \"/root/%s\"\n mode = \"0600\"\n}", caFile, source))
-		refused(m, "certificates in PEM format")
+		if cure := refused(m, says); cure != "" {
+			t.Errorf("golem offers to load the file by:\n%s", cure)
+		}
 	}
-	declare(m, "", `data "secret" "late" {}`, fmt.Sprintf("file %q { content = data.secret.late.value }", caFile))
-	harness.Says(t, m.ApplyFails(3), "certificates in PEM format")
+	declare(m, "", m.Downloaded(caFile, m.Read("/root/both"), `mode = "0600"`))
+	harness.Says(t, m.ApplyFails(3), "it has a key")
 	trusts(m, "")
 
 	m.Sh("cat /root/2.crt >>" + caBundle)

@@ -24,23 +24,29 @@ const (
 var authoritiesLoader = &loader{
 	argv: []string{"sh", "-ec", "command -v update-ca-certificates || exit 0; " +
 		"find /etc/ssl/certs/ -xtype l -delete; update-ca-certificates; openssl rehash /etc/ssl/certs"},
-	dir:   caDir,
-	price: priceOfAuthority,
+	dir:       caDir,
+	mistakeIn: mistakeInAuthority,
+	price:     priceOfBundle,
 }
 
-// priceOfAuthority returns the harm of building the bundle anew with a new version of an authority's file, or nil.
-func priceOfAuthority(root rootfs.Root, file fileVersion, isRun bool) *servers.Price {
-	price := &servers.Price{Action: "run of update-ca-certificates"}
-	certificates, others := pemBlocks(file.text)
-	switch {
-	case file.text != "" && (len(certificates) == 0 || others > 0):
-		price.Loss, price.While = "puts the file into the bundle that all programs read", "it has more or less than certificates in PEM format"
-	case !isRun && hasForeignAuthority(root):
-		price.Loss, price.While = "drops an authority", caBundle+" has one that no file in "+caDir+" has"
-	default:
+// mistakeInAuthority returns the reason why a file's text must not get into the bundle, or "".
+func mistakeInAuthority(text string) string {
+	switch certificates, others := pemBlocks(text); {
+	case others > 0:
+		return "it has a key or a damaged block, which update-ca-certificates would copy into the bundle that every user reads"
+	case len(certificates) == 0 && text != "":
+		return "it has no certificate in PEM format, and would damage the host's bundle. Convert it with openssl x509"
+	}
+	return ""
+}
+
+// priceOfBundle returns the loss from building the bundle anew, or nil.
+func priceOfBundle(root rootfs.Root) *servers.Price {
+	if !hasForeignAuthority(root) {
 		return nil
 	}
-	return price
+	cost := servers.Cost{Loss: "drops an authority", While: caBundle + " has one that no file in " + caDir + " has"}
+	return &servers.Price{Cost: cost, Action: "run of update-ca-certificates"}
 }
 
 // pemBlocks returns the certificates of a text, and counts its other and its damaged blocks.

@@ -121,6 +121,10 @@ func unloadedFault(w *port.World, files []Pending) fault {
 	} else if why := whyNotUnasked(files); why != "" {
 		f.harm += ". " + strings.TrimSuffix(why, ".")
 	}
+	if i := slices.IndexFunc(files, func(p Pending) bool { return p.verdict.mistake != "" }); i >= 0 {
+		f.change, f.harm = files[i].change, files[i].verdict.mistake
+		return f
+	}
 	if needsReboot(files) {
 		f.harm = fmt.Sprintf("%s reads %s only at the next boot", first.Unit, subject)
 		return f

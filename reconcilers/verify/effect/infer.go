@@ -112,7 +112,7 @@ func (f *Forecast) needsOf(ctx context.Context, w *port.World, c change, before 
 func (l *timeline) unaskedAction(p Pending) string {
 	action := servers.OfUnit(p.Unit).Load.Unasked
 	switch s := p.commandSubsystem(); {
-	case p.verdict.price != nil && !l.IsRollback:
+	case p.verdict.mistake != "", p.verdict.price != nil && !l.IsRollback:
 		return ""
 	case s != nil && s.unasked != nil:
 		return runLoader

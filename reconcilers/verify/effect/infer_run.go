@@ -66,8 +66,7 @@ func (m *Monitor) judgeLateContent(ctx context.Context, changes []change) error 
 	for _, c := range changes {
 		for _, p := range m.pendingOf(c, c.from, m.readers().readersOfChange(c), m.earlier) {
 			mayNeedStart := p.verdict.Need != servers.NeedsLoad && !m.isNew(p.Unit)
-			harmsLoader := p.Unit == "" && p.verdict.price != nil
-			isUnloadable := mayNeedStart || harmsLoader
+			isUnloadable := mayNeedStart || p.verdict.mistake != ""
 			if isUnloadable && !m.hasOwnTrigger(p) && m.mayBeRefused(p) {
 				return &unloadedError{unloadedFault(m.world, []Pending{p})}
 			}

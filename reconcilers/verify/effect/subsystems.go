@@ -43,8 +43,10 @@ type subsystem struct {
 type loader struct {
 	argv []string
 	dir  string // has all the files that the command loads
-	// price returns the harm that the command would do for a new version of a file, or nil.
-	price func(root rootfs.Root, file fileVersion, isRun bool) *servers.Price
+	// mistakeIn returns the reason why the command must not load a file's text, or "".
+	mistakeIn func(text string) string
+	// price returns the loss that the command would cause now, or nil.
+	price func(rootfs.Root) *servers.Price
 }
 
 // runLoader is the action of a Need for a subsystem's loader.

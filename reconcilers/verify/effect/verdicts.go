@@ -1,7 +1,6 @@
 package effect
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -27,6 +26,7 @@ type verdict struct {
 	price *servers.Price // of the unasked action; nil if that is harmless
 	// missedEdit is true if the change repairs a hand edit that the server has not loaded. It is only set beside a price.
 	missedEdit bool
+	mistake    string // why a loader must not load the file
 }
 
 // judge records the verdicts on some changes, for the services that isWanted accepts. The changes are in the order of the run.
@@ -55,15 +55,16 @@ func (l *timeline) judge(ctx context.Context, changes []change, isWanted func(un
 }
 
 func (l *timeline) judgeForLoader(unasked *loader, c change) {
-	root := rootfs.Root(l.host.Root)
-	version := fileVersion{text: root.Read(c.path)}
+	root, key := rootfs.Root(l.host.Root), fileOfUnit{"", c.path}
+	v, text := l.verdicts[key], root.Read(c.path)
 	if !l.isRun {
-		if version, _ = l.plannedVersion(c); version.target != "" { // an unknown content has no price yet
-			version.text = root.Read(version.target)
+		version, _ := l.plannedVersion(c) // an unknown content has no mistake yet
+		if text, v.price = version.text, unasked.price(root); version.target != "" {
+			text = root.Read(version.target)
 		}
 	}
-	key := fileOfUnit{"", c.path}
-	l.verdicts[key] = verdict{price: cmp.Or(l.verdicts[key].price, unasked.price(root, version, l.isRun))}
+	v.mistake = unasked.mistakeIn(text)
+	l.verdicts[key] = v
 }
 
 // viewsAround returns the host's files before and after some changes. In a plan the disk has the former, and in a run the latter.
@@ -139,16 +140,11 @@ func changeTimeOf(root rootfs.Root, file string) time.Time {
 func (l *timeline) judgeArrival(ctx context.Context, unit string, c change) {
 	server := servers.OfUnit(unit)
 	l.compareComments(server, c)
-	if !server.Load.DependsOnSettings() || server.Load.Syntax == nil {
-		return
+	if server.Load.DependsOnSettings() {
+		version, _ := l.plannedVersion(c) // an unknown content has no settings
+		old := rootfs.Root(l.host.Root).Head(c.path, maxSettingsBytes)
+		l.verdicts[fileOfUnit{unit, c.path}] = verdict{Verdict: server.VerdictOnFile(ctx, l.host, unit, c.path, old, version.text)}
 	}
-	version, _ := l.plannedVersion(c) // an unknown content has no settings
-	old := rootfs.Root(l.host.Root).Head(c.path, maxSettingsBytes)
-	verdicts := server.Verdicts(&servers.Change{
-		Context: ctx, Host: l.host, Unit: unit, Files: []string{c.path}, Resolve: func(file string) string { return file },
-		Before: server.Load.Syntax(c.path, old), After: server.Load.Syntax(c.path, version.text), IsLoaded: func(string) bool { return false },
-	})
-	l.verdicts[fileOfUnit{unit, c.path}] = verdict{Verdict: verdicts[c.path]}
 }
 
 // blockBrokenReloads makes all changed files of a server need a restart, if a change that breaks its reload stays unloaded.
