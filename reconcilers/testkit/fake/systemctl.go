@@ -136,9 +136,10 @@ func (s *Systemd) start(m *memory, name string) Answer {
 	if l.Limit {
 		return Answer{Err: "Job for " + name + " failed: start request repeated too quickly.", Code: 1}
 	}
-	if path.Ext(name) == ".socket" && len(d.list("X-Hidden", "Service")) == 0 && m.Lives[s.triggers(name)].up() {
-		l.Active, l.Sub = "failed", "failed"
-		return Answer{Err: "Job for " + name + " failed: Socket service " + s.triggers(name) + " already active, refusing.", Code: 1}
+	if path.Ext(name) == ".socket" {
+		if a := s.listen(m, name, l); a.Code != 0 {
+			return a
+		}
 	}
 	l.Active, l.Sub, l.Result, l.Restarts, l.Code, l.Status = "active", "running", "success", 0, 0, 0
 	l.Entered = m.Now
@@ -166,6 +167,8 @@ func (s *Systemd) startService(m *memory, name string, l *life, d definition, fa
 	m.Pids++
 	l.PID = m.Pids
 	switch {
+	case !s.handOver(m, name, l):
+		return failed("exit-code")
 	case strings.HasPrefix(exec, readsConfig):
 		if !s.load(m, name, "start") {
 			return failed("exit-code")
@@ -227,20 +230,15 @@ func (s *Systemd) withdraw(m *memory, name string) {
 	}
 }
 
-// triggers returns the unit that a socket, timer or path unit starts. Tests can name a service in the made-up section
-// [X-Hidden]: the socket then starts that service, but does not appear in its TriggeredBy property.
-func (s *Systemd) triggers(name string) string {
-	d := parse(s.find(name).text)
-	namesake := strings.TrimSuffix(name, path.Ext(name)) + ".service"
-	return cmp.Or(d.one("X-Hidden", "Service"), d.one("Socket", "Service"), d.one("Timer", "Unit"), d.one("Path", "Unit"), namesake)
-}
-
 // reread simulates daemon-reload.
 func (s *Systemd) reread(m *memory) {
 	for name, l := range m.Lives {
 		p := s.find(name)
 		if l.Gone = !p.known(); p.path != "" {
 			l.Text = p.text
+		}
+		if path.Ext(name) == ".socket" {
+			l.closeUnnamed()
 		}
 		if why := parse(l.Text).broken(name); why != "" {
 			m.log(name, why)
@@ -357,7 +355,7 @@ func (s *Systemd) properties(m *memory, name string) map[string]string {
 		props["LoadState"] = "not-found"
 	}
 	if ext := path.Ext(p.id); ext == ".socket" || ext == ".timer" || ext == ".path" {
-		props["Triggers"] = s.triggers(p.id)
+		props["Triggers"], props["Listen"] = s.triggers(m, p.id), strings.Join(d.addresses(), "\nListen=")
 	}
 	if path.Ext(p.id) == ".service" {
 		props["Type"], props["Result"] = serviceType(d), l.Result
@@ -374,7 +372,7 @@ func (s *Systemd) properties(m *memory, name string) map[string]string {
 				by[property] = append(by[property], other)
 			}
 		}
-		if ext := path.Ext(other); (ext == ".socket" || ext == ".timer" || ext == ".path") && len(od.list("X-Hidden", "Service")) == 0 && s.triggers(other) == p.id {
+		if ext := path.Ext(other); (ext == ".socket" || ext == ".timer" || ext == ".path") && len(od.list("X-Hidden", "Service")) == 0 && s.triggers(m, other) == p.id {
 			by["TriggeredBy"] = append(by["TriggeredBy"], other)
 		}
 	}

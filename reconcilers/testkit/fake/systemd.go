@@ -37,6 +37,7 @@ type Answer struct {
 //	/fake/waits  is started after eight seconds, since it waits for another unit; systemctl gives up
 //	/fake/stuck  runs, and fails when it is stopped
 //	/fake/reads  reads the directory in its argument at each start and reload; see Load
+//	/fake/accepts  serves the listeners of its sockets, and fails without any; see Listening
 //
 // With ExecReload=/fake/fail a reload fails, and with /fake/dies the unit fails soon after it.
 type Systemd struct {
@@ -47,6 +48,8 @@ type Systemd struct {
 	Deaf []string
 	// Drops is, by verb, the number of calls that fail with a lost connection before one succeeds.
 	Drops map[string]int
+	// Taken are the addresses that other programs listen on.
+	Taken []string
 	// BootTime, if set, enables the links in /run/systemd/units, and is the base of their timestamps. Tests that compare
 	// whole trees leave it unset.
 	BootTime time.Time
@@ -85,7 +88,8 @@ type life struct {
 	Exited                 int64 // the time at which the program exited by itself; 0 for never
 	Skipped                bool  // the unit's start condition was not met
 	ReloadFailed           bool
-	EndsWell               bool // the program's configuration makes it exit with 0
+	EndsWell               bool     // the program's configuration makes it exit with 0
+	Listeners              []string // the addresses that a socket has open, or that a service has got from its sockets
 }
 
 func (l *life) up() bool { return l != nil && (l.Active == "active" || l.Active == "reloading") }
@@ -217,7 +221,7 @@ func (s *Systemd) tick(m *memory) {
 	}
 	for _, socket := range m.Busy {
 		if m.Lives[socket].up() {
-			s.start(m, s.triggers(socket))
+			s.start(m, s.triggers(m, socket))
 		}
 	}
 }

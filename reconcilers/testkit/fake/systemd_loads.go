@@ -11,7 +11,8 @@ import (
 const readsConfig = "/fake/reads"
 
 // A Load is a start or reload of /fake/reads. If a file has the word "fails", that start or reload fails. With "dies", the
-// program fails a second later. With "ends", it exits with 0 after half a second.
+// program fails a second later. With "ends", it exits with 0 after half a second. With "unreloadable", only a reload ends it,
+// a moment after systemctl has returned.
 type Load struct {
 	Verb   string // "start" or "reload"
 	Config string
@@ -57,6 +58,8 @@ func (s *Systemd) load(m *memory, name, verb string) bool {
 	switch {
 	case strings.Contains(config, "fails"):
 		return false
+	case strings.Contains(config, "unreloadable") && verb == "reload":
+		l.Ends = m.Now + 10_000
 	case strings.Contains(config, "dies"):
 		l.Ends = m.Now + 1_000_000
 	case strings.Contains(config, "ends"):

@@ -4,12 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path"
 	"time"
 
 	"golang.org/x/sys/unix"
 )
 
 // writeInvocationLinks mirrors /run/systemd/units: systemd links a unit there at each start, and deletes the link at each exit.
+// A socket runs no program, and has no link.
 func (s *Systemd) writeInvocationLinks(m *memory) error {
 	if s.BootTime.IsZero() {
 		return nil
@@ -17,7 +19,7 @@ func (s *Systemd) writeInvocationLinks(m *memory) error {
 	dir := s.Root + "/run/systemd/units"
 	err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o755))
 	for name, l := range m.Lives {
-		if l.up() || l.Sub == "start" {
+		if isUp := l.up() || l.Sub == "start"; isUp && path.Ext(name) != ".socket" {
 			link := dir + "/invocation:" + name
 			// Add the process id as microseconds, so that two starts at the same simulated time get different timestamps.
 			started := unix.NsecToTimeval(s.BootTime.Add(time.Duration(l.Entered+int64(l.PID)) * time.Microsecond).UnixNano())
