@@ -52,6 +52,7 @@ func (rc *recoverer) undoEarlierRun(ctx context.Context, snap *state.Snapshot, l
 		return nil, err
 	}
 	if u.cause == causeCrash && !rc.isMovingData() {
+		rc.restartPendingSockets(w, snap, u)
 		rc.startNotedUnits(w, crashed, u)
 	}
 	if err := undoer.finish(ctx, u); err != nil {

@@ -22,7 +22,7 @@ import (
 // startNotedUnits starts the units that a crashed run's notes name, and adds them to the undo's watch.
 func (rc *recoverer) startNotedUnits(w *port.World, run int64, u *undoRequest) {
 	ctx := host.InUndo(context.Background())
-	for _, unit := range w.Due.Units() {
+	for _, unit := range socketsFirst(w.Due.Units()) {
 		hasFailed := slices.ContainsFunc(u.failedTriggers, func(f failedTrigger) bool { return f.unit == unit.Name })
 		if !unit.IsOpen() || unit.Note().Run != run || hasFailed {
 			continue

@@ -77,6 +77,7 @@ func (r *retrier) run(ctx context.Context, leaf string, attempt func() (scrolls.
 	firstErrors := map[scrolls.Key]error{}
 	rejections := map[scrolls.Key]int{}
 	var networkDeadline time.Time // the deadline for a booting host's network
+	var ended string              // the unit that the reload of an undo has ended
 	for {
 		key, last := attempt()
 		err := last
@@ -88,6 +89,13 @@ func (r *retrier) run(ctx context.Context, leaf string, attempt func() (scrolls.
 				return tries, errors.Join(err, cleanUpErr)
 			}
 			continue
+		}
+		if ended == "" && systemd.EndedByUndo(last) != "" { // no policy keeps an undo from this start
+			ended = systemd.EndedByUndo(last)
+			continue
+		}
+		if ended != "" && err == nil {
+			r.host.Unanswered.AddNote("%s ended when golem reloaded the restored files, so golem started it again.", ended)
 		}
 		if err == nil || !host.Retryable(err) || ctx.Err() != nil {
 			return tries, err

@@ -72,6 +72,15 @@ func checkRestart(ctx context.Context, w *port.World, unit string) error {
 	if err != nil || u == nil {
 		return err
 	}
+	for _, id := range u.Services() { // the restart of a socket stops its service
+		service, err := m.Find(ctx, w, id)
+		if err == nil && service.Running() && !systemd.IsRewritten(w, id) {
+			err = m.Refusal("stop", service).Refused("restart_on")
+		}
+		if err != nil {
+			return err
+		}
+	}
 	if u.NeedReload || systemd.IsRewritten(w, u.ID) { // the new files may allow the restart
 		return nil
 	}

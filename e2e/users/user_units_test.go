@@ -26,6 +26,7 @@ func TestUnitsOfUsers(t *testing.T) {
 		machine.Rule{Name: "AUsersUnitsFromBeforeComeBack", Test: testAUsersUnitsFromBeforeComeBack},
 		machine.Rule{Name: "AUsersUnitStopsWithItsTriggersAndARollbackStartsThem", Test: testAUsersUnitStopsWithItsTriggersAndARollbackStartsThem},
 		machine.Rule{Name: "AUsersSystemdReadsChangedFiles", Test: testAUsersSystemdReadsChangedFiles},
+		machine.Rule{Name: "AUsersSocketRestartsWithItsService", Test: testAUsersSocketRestartsWithItsService},
 		machine.Rule{Name: "AnUndoThatTheUsersSystemdIgnoresIsNotCalledComplete", Test: testAnUndoThatTheUsersSystemdIgnoresIsNotCalledComplete},
 		machine.Rule{Name: "AUsersUnitSurvivesEveryKill", Test: testAUsersUnitSurvivesEveryKill},
 		machine.Rule{Name: "AUsersServiceStopsForACheckpointAndItsRollback", Test: testAUsersServiceStopsForACheckpointAndItsRollback},

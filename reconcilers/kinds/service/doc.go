@@ -11,6 +11,7 @@
 //   - prepare.go checks the change against the run's earlier changes. ledger.go records the other units that start or stop.
 //   - enact.go applies the actions. family.go finds a unit's links, and aliases.go adds aliases to a running unit safely.
 //   - followers.go starts, repairs and watches the services that are part of the unit.
+//   - trigger.go fires reload_on and restart_on. socket.go has the rules for a socket and its service.
 //   - flush.go runs daemon-reload, and checks that systemd can load the changed files.
 //   - offline.go has the rules for a host that is not booted.
 //   - undo.go undoes a step. rollback.go starts the units that golem had stopped.

@@ -232,7 +232,7 @@ func (t *turn) stop(ctx context.Context) error {
 // stopped lists the units that golem tells to stop.
 func (t *turn) stopped() []string {
 	if t.up() {
-		return append(t.triggers(), t.unit.ID)
+		return slices.Concat(t.triggers(), []string{t.unit.ID}, t.activated())
 	}
 	return t.triggers()
 }

@@ -32,7 +32,7 @@ func (Reconciler) Prepare(ctx context.Context, w *port.World, p *port.Turn) erro
 			systemd.SetPlanned(w, true, f.ID)
 		}
 	case t.does("stop"):
-		systemd.SetPlanned(w, false, append(t.stopsWith(), t.Resource)...)
+		systemd.SetPlanned(w, false, slices.Concat(t.stopsWith(), t.activated(), []string{t.Resource})...)
 	}
 	if t.Step == nil || t.ByProduct() {
 		return nil

@@ -153,7 +153,7 @@ func (t *turn) refuseHere() error {
 		return err
 	}
 	w, id, args := t.w, t.unit.ID, argumentsOf(t.glyph.Attrs)
-	if err := t.refuseMasked(); err != nil {
+	if err := cmp.Or(t.refuseMasked(), t.refuseReloadOfSocket()); err != nil {
 		return err
 	}
 	if !t.unit.Known() {

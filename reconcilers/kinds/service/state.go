@@ -93,7 +93,7 @@ func stateOf(ctx context.Context, w *port.World, u *systemd.Unit, did effects, s
 		s.Masks = append(s.Masks, own.masksOf(id)...)
 	}
 	if u.Suffix() == "socket" {
-		if s.Serves, err = systemd.RunningOf(ctx, w, u.Triggers); err != nil {
+		if s.Serves, err = systemd.RunningOf(ctx, w, u.Services()); err != nil {
 			return s, err
 		}
 		for _, id := range s.Serves {

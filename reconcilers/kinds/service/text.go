@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/dpkg"
@@ -282,6 +283,9 @@ func (t *turn) listStops() {
 	} else {
 		t.listUnit("stop", t.unit.ID, t.startedText())
 		t.Units[len(t.Units)-1].Done = "restored: " + t.Changes[0].Reason
+	}
+	for _, id := range lists.Without(t.activated(), t.dependents()) {
+		t.listUnit("stop", id, t.unit.ID+" has started it")
 	}
 	for _, id := range t.dependents() {
 		t.listUnit("stop", id, fmt.Sprintf("it needs %s, and stops with it", t.unit.ID))

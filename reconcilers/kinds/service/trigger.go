@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/port/triggers"
 	"golem/reconcilers/system/systemd"
@@ -18,10 +19,11 @@ func leaves(w *port.World, g *scrolls.Glyph) bool {
 
 // Foretell is a part of the port.ResourceType. It plans a reload or restart only for a unit that will be running.
 func (Reconciler) Foretell(ctx context.Context, w *port.World, g *scrolls.Glyph, resource, action string) (*port.UnitEffect, error) {
-	if !w.Host.IsUp() {
+	if !w.Host.IsUp() || reloadsSocket(resource, action) {
 		return nil, nil
 	}
-	if w.InForce(g.Key) == nil && w.Host.Systemd() {
+	mayBeUnseen := w.InForce(g.Key) == nil || systemd.IsSocket(resource) // another scroll may declare the socket
+	if mayBeUnseen && w.Host.Systemd() {
 		u, err := systemd.Find(ctx, w, resource) // the trigger is inferred, or an earlier run may have removed the glyph
 		if err != nil || systemd.RemovedWith(w, u.ID) != "" {
 			return nil, err
@@ -41,6 +43,9 @@ func foretell(ctx context.Context, w *port.World, g *scrolls.Glyph, resource, ac
 	case planned && !running:
 		return nil, nil
 	case planned, u != nil && u.Running():
+		if u != nil && u.Running() && systemd.IsSocket(u.ID) {
+			return foretellSocket(ctx, w, u, effect)
+		}
 		var err error
 		if u != nil {
 			effect.Along, err = triggeredWith(ctx, w, u, action)
@@ -90,7 +95,7 @@ func triggeredWith(ctx context.Context, w *port.World, u *systemd.Unit, action s
 // declared running, or that ran until golem's previous action, because the changed files may have caused the failure.
 func (Reconciler) Fire(ctx context.Context, w *port.World, g *scrolls.Glyph, resource, action string) (did bool, err error) {
 	defer w.Forget()
-	if !w.Host.Systemd() {
+	if !w.Host.Systemd() || reloadsSocket(resource, action) {
 		return false, nil
 	}
 	systemd.Invalidate(w)
@@ -113,7 +118,15 @@ func (Reconciler) Fire(ctx context.Context, w *port.World, g *scrolls.Glyph, res
 	if err := systemd.RereadFiles(ctx, w, u); err != nil {
 		return false, err
 	}
+	if systemd.IsSocket(u.ID) {
+		return restartSocket(ctx, w, g.Key, u.ID)
+	}
+	isUndoReload := action == "reload" && isUndo(ctx, w, g)
+	systemd.SetUndoReload(w, u.ID, isUndoReload)
 	watch, err := actWithFollowers(ctx, w, g.Key, action, u)
+	if err == nil && isUndoReload {
+		err = systemd.AwaitUndoReload(ctx, w)
+	}
 	if err != nil {
 		return false, err
 	}
@@ -124,9 +137,16 @@ func (Reconciler) Fire(ctx context.Context, w *port.World, g *scrolls.Glyph, res
 	return err == nil, err
 }
 
+// isUndo reports whether a trigger loads restored files: after a failure, in a rollback, or because its glyph leaves.
+func isUndo(ctx context.Context, w *port.World, g *scrolls.Glyph) bool {
+	return host.IsInUndo(ctx) || w.RollsBack || leaves(w, g)
+}
+
 // triggerStarts reports whether reload_on or restart_on should start a unit that is not running.
 func triggerStarts(ctx context.Context, w *port.World, g *scrolls.Glyph, u *systemd.Unit) (bool, error) {
-	if (leaves(w, g) && !w.RollsBack) || !u.Startable() { // a rollback may have removed its package
+	_, hasActed := systemd.LastAction(w.Host, u.ID)
+	startsNothing := leaves(w, g) && !w.RollsBack && !hasActed // a removal starts only a unit that golem has just taken down
+	if startsNothing || !u.Startable() {                       // a rollback may have removed its package
 		return false, nil
 	}
 	mustRun := argumentsOf(g.Attrs).state == "running" && !leaves(w, g)

@@ -176,7 +176,7 @@ func (t *turn) look(ctx context.Context) error {
 		return err
 	}
 	if u.Suffix() == "socket" {
-		if t.serves, err = systemd.FindAll(ctx, t.w, u.Triggers...); err != nil {
+		if t.serves, err = systemd.FindAll(ctx, t.w, u.Services()...); err != nil {
 			return err
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/systemd"
@@ -83,8 +84,13 @@ func halt(ctx context.Context, w *port.World, id string, before unitState, did e
 
 // undoStart stops the unit that a step started, and the units that started with it. That also cancels pending start jobs.
 func undoStart(ctx context.Context, w *port.World, id string, before unitState, did expect) error {
+	started, err := systemd.Find(ctx, w, id)
+	if err != nil {
+		return err
+	}
+	activated := lists.Without(started.Services(), before.Serves)
 	var up []string
-	for _, name := range slices.Concat(did.Again, []string{id}, before.Pulls) {
+	for _, name := range slices.Concat(did.Again, []string{id}, activated, before.Pulls) {
 		u, err := systemd.Find(ctx, w, name)
 		if err != nil {
 			return err
@@ -186,7 +192,7 @@ func undoStop(ctx context.Context, w *port.World, id string, before unitState) e
 	} else if before.running() && !u.Running() {
 		down = append(down, id)
 		if u.Suffix() == "socket" {
-			if busy, err = systemd.RunningOf(ctx, w, u.Triggers); err != nil {
+			if busy, err = systemd.RunningOf(ctx, w, u.Services()); err != nil {
 				return err
 			}
 			down = append(down, busy...)

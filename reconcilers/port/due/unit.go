@@ -67,6 +67,8 @@ type Note struct {
 	Along     []string `json:"along,omitempty"`
 	Followers []string `json:"followers,omitempty"`
 	Run       int64    `json:"run"` // the run that acted last
+	// Served lists the running services of a socket, which golem stops for the socket's restart.
+	Served []string `json:"served,omitempty"`
 	// IsOld reports that a boot or a person may have decided since whether the unit runs. golem then starts the unit only if
 	// it has failed. The journal has no such note.
 	IsOld bool `json:"-"`
@@ -131,7 +133,7 @@ func (u *Unit) BeginAction(now *Note) error {
 		u.note.IsOld = false
 	case u.note != nil && u.isOwn && !u.note.IsOld:
 		u.note.Along, u.note.Followers = lists.Union(u.note.Along, now.Along), lists.Union(u.note.Followers, now.Followers)
-		u.note.IsRebound = u.note.IsRebound || now.IsRebound
+		u.note.IsRebound, u.note.Served = u.note.IsRebound || now.IsRebound, lists.Union(u.note.Served, now.Served)
 	default:
 		u.note = now
 	}
@@ -174,6 +176,7 @@ func (q *Queue) Forget(name string) {
 			u.note = nil
 		case u.note != nil:
 			u.note.Along, u.note.Followers = slices.DeleteFunc(u.note.Along, isIt), slices.DeleteFunc(u.note.Followers, isIt)
+			u.note.Served = slices.DeleteFunc(u.note.Served, isIt)
 		}
 	}
 }
@@ -181,7 +184,7 @@ func (q *Queue) Forget(name string) {
 // Ran reports whether a note names the unit.
 func (q *Queue) Ran(name string) bool {
 	for _, u := range q.units {
-		if u.note != nil && (u.Name == name || slices.Contains(u.note.Along, name)) {
+		if u.note != nil && (u.Name == name || slices.Contains(slices.Concat(u.note.Along, u.note.Served), name)) {
 			return true
 		}
 	}

@@ -31,7 +31,7 @@ func noteBindings(ctx context.Context, w *port.World, changed []string) error {
 	}
 	rebound := reboundOf(w.Host)
 	for id := range rebound { // an undo restores a file without the binding, for a unit that is still down
-		if w.Due.Unit(id).IsOpen() && slices.ContainsFunc(changed, func(file string) bool { return configures(file, id) }) {
+		if w.Due.Unit(id).IsOpen() && slices.ContainsFunc(changed, func(file string) bool { return Configures(file, id) }) {
 			rebound[id] = true
 		}
 	}
@@ -40,7 +40,7 @@ func noteBindings(ctx context.Context, w *port.World, changed []string) error {
 
 // noteRunning notes the running units of some unit files, each with the units that go down with it.
 func noteRunning(ctx context.Context, w *port.World, files []string) error {
-	files = slices.DeleteFunc(files, func(file string) bool { return Suffix(subjectOf(file)) == "" })
+	files = slices.DeleteFunc(files, func(file string) bool { return Suffix(SubjectOf(file)) == "" })
 	if len(files) == 0 {
 		return nil
 	}
@@ -49,7 +49,7 @@ func noteRunning(ctx context.Context, w *port.World, files []string) error {
 		return err
 	}
 	ids = slices.DeleteFunc(ids, func(id string) bool {
-		return !slices.ContainsFunc(files, func(file string) bool { return configures(file, id) })
+		return !slices.ContainsFunc(files, func(file string) bool { return Configures(file, id) })
 	})
 	Invalidate(w)
 	for _, id := range ids {
@@ -74,8 +74,8 @@ func noteRunning(ctx context.Context, w *port.World, files []string) error {
 	return nil
 }
 
-// subjectOf returns the name that a unit's file or drop-in is for, like "a.service" or "a@.service"; "" for any other path.
-func subjectOf(file string) string {
+// SubjectOf returns the name that a unit's file or drop-in is for, like "a.service" or "a@.service"; "" for any other path.
+func SubjectOf(file string) string {
 	dir, name := host.Split(file)
 	if subject, isDropIn := strings.CutSuffix(path.Base(dir), ".d"); isDropIn {
 		return subject
@@ -86,9 +86,9 @@ func subjectOf(file string) string {
 	return ""
 }
 
-// configures reports whether a unit reads a file: its own, its template's, or a drop-in for a prefix, as in "a-.service.d".
-func configures(file, id string) bool {
-	subject := subjectOf(file)
+// Configures reports whether a unit reads a file: its own, its template's, or a drop-in for a prefix, as in "a-.service.d".
+func Configures(file, id string) bool {
+	subject := SubjectOf(file)
 	prefix, isForPrefix := strings.CutSuffix(subject, "-."+Suffix(id))
 	return subject == id || (subject != "" && subject == TemplateOf(id)) || (isForPrefix && strings.HasPrefix(id, prefix+"-"))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"golem/internal/phrases"
@@ -60,19 +61,42 @@ func Act(ctx context.Context, w *port.World, verb, id string) error {
 }
 
 // Act starts, restarts or reloads a unit. An error includes the unit's log. If golem stops waiting for a system unit, it
-// cancels systemd's job, so that the job cannot run later.
+// cancels systemd's job, so that the job cannot run later. A socket restarts together with its service.
 func (m *Manager) Act(ctx context.Context, w *port.World, verb, id string) error {
 	if !w.Host.IsUp() { // as in the undo of a step from before the shutdown
 		return nil
 	}
-	isStart := verb != due.Reload
+	if verb == due.Reload {
+		return m.act(ctx, w, verb, id)
+	}
+	if verb == due.Restart && IsSocket(id) {
+		return m.restartSocket(ctx, w, id)
+	}
+	socket, err := m.deafSocketOf(ctx, w, id)
+	if err != nil {
+		return err
+	}
+	if socket != "" { // the service would get no listener
+		if err := m.restartSocket(ctx, w, socket); err != nil {
+			return err
+		}
+		if u, err := m.Find(ctx, w, id); err != nil || u.Running() {
+			return err
+		}
+	}
+	return m.act(ctx, w, verb, id)
+}
+
+// act is Act for just one unit, with options for systemctl.
+func (m *Manager) act(ctx context.Context, w *port.World, verb, id string, options ...string) error {
+	isStart, args := verb != due.Reload, slices.Concat([]string{verb}, options, []string{"--", id})
 	if m != System {
 		if isStart {
 			if err := m.clearStartLimit(ctx, w, id); err != nil {
 				return err
 			}
 		}
-		if err := m.Change(ctx, w, verb, "--", id); err != nil {
+		if err := m.Change(ctx, w, args...); err != nil {
 			return m.Explain(ctx, w, verb, id, err)
 		}
 		return nil
@@ -94,7 +118,7 @@ func (m *Manager) Act(ctx context.Context, w *port.World, verb, id string) error
 		return err
 	}
 	before := w.Host.ChangeCount()
-	if err := m.Change(ctx, w, verb, "--", id); err != nil {
+	if err := m.Change(ctx, w, args...); err != nil {
 		return errors.Join(m.Explain(ctx, w, verb, id, err), cancelJob(finishing, w, id), a.end(finishing, w, false))
 	}
 	if verb == "reload" {

@@ -11,6 +11,8 @@
 //     settling.go ends that watch early.
 //   - followers.go finds the services that are part of a unit, and waits for their jobs.
 //   - reload.go runs daemon-reload when unit files changed. schedule.go keeps that from starting a rescheduled job.
+//   - socket.go restarts a socket with its service. socket_reread.go follows the sockets that a daemon-reload has left deaf.
+//   - undo_reload.go tells the engine that an undo's reload has ended a unit.
 //   - links.go reads the links that enable and mask units, and relink.go restores them.
 //   - placeholder.go works around a systemd bug with new aliases. own_files.go writes the files of golem's own units.
 //   - names.go and unitfile.go have the syntax of unit names and unit files.

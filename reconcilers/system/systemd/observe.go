@@ -23,6 +23,8 @@ type actionLog struct {
 	ranBefore  sync.Map // has the units that were seen running before golem's first action on them, by Manager.Label
 	logSizes   sync.Map // the arguments of SetLogSizes, by unit
 	queue      actionQueue
+	// undoReloads has the arguments of SetUndoReload, by unit.
+	undoReloads sync.Map
 	// awaitedStarts is the time.Duration that AwaitQueuedStart has waited.
 	awaitedStarts atomic.Int64
 }

@@ -16,10 +16,16 @@ import (
 // down with it. This file makes those notes, and starts the noted units again (docs/design/services.md).
 
 // RunningDependents returns the running units that go down with u through Requires=, PartOf= or BindsTo=, nearest first.
-func RunningDependents(ctx context.Context, w *port.World, u *Unit) (all []*Unit, err error) {
+// It omits the instances that serve one client of a socket, which a restart spares.
+func RunningDependents(ctx context.Context, w *port.World, u *Unit) ([]*Unit, error) {
+	return System.runningDependents(ctx, w, u)
+}
+
+func (m *Manager) runningDependents(ctx context.Context, w *port.World, u *Unit) (all []*Unit, err error) {
 	isSeen := map[string]bool{u.ID: true}
-	for todo := u.RequiredBy; len(todo) > 0; {
-		found, err := FindAll(ctx, w, todo...)
+	direct := slices.DeleteFunc(slices.Clone(u.RequiredBy), func(id string) bool { return IsSocket(u.ID) && servesConnection(u.ID, id) })
+	for todo := direct; len(todo) > 0; {
+		found, err := m.FindAll(ctx, w, todo...)
 		if err != nil {
 			return nil, err
 		}
@@ -149,7 +155,10 @@ func (a *action) count(ctx context.Context, w *port.World, hasSucceeded bool) er
 // WentDown returns the units of a note that no longer run. The second list has those that somebody has stopped or masked,
 // and that golem must leave alone.
 func WentDown(ctx context.Context, w *port.World, note *due.Note) (down, left []*Unit, err error) {
-	ids := append([]string{note.Unit}, note.Along...)
+	ids, err := notedUnits(ctx, w, note)
+	if err != nil {
+		return nil, nil, err
+	}
 	found, err := FindAll(ctx, w, ids...)
 	if err != nil {
 		return nil, nil, err
@@ -165,7 +174,8 @@ func WentDown(ctx context.Context, w *port.World, note *due.Note) (down, left []
 		isBound := note.IsRebound || slices.ContainsFunc(u.Pulls, func(other string) bool { return found[other] != nil && slices.Contains(found[other].Parts, id) })
 		needsLeft := slices.ContainsFunc(left, func(o *Unit) bool { return o.ID == note.Unit || slices.Contains(o.RequiredBy, id) })
 		cannotStart := needsLeft || !u.Startable()
-		if cannotStart || (!isBound && wasStopped(ctx, w.Host, id)) {
+		mayBeStoppedByGolem := isBound || IsSocket(note.Unit) // a socket's restart begins with a stop
+		if cannotStart || (!mayBeStoppedByGolem && wasStopped(ctx, w.Host, id)) {
 			left = append(left, u)
 		} else {
 			down = append(down, u)

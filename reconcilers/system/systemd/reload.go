@@ -50,6 +50,10 @@ func (m *Manager) Reread(ctx context.Context, w *port.World, changed ...string) 
 			return err
 		}
 	}
+	sockets, err := m.recordSockets(ctx, w, changed)
+	if err != nil {
+		return err
+	}
 	if err := m.Change(ctx, w, "daemon-reload"); err != nil {
 		return fmt.Errorf("have %s read its units again: %w", m, err)
 	}
@@ -65,7 +69,7 @@ func (m *Manager) Reread(ctx context.Context, w *port.World, changed ...string) 
 			return err
 		}
 	}
-	return nil
+	return m.reopenRestoredSockets(ctx, w, sockets)
 }
 
 // UnitsOf returns the units that the given unit files and drop-ins belong to.

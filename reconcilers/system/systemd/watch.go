@@ -268,7 +268,8 @@ type Error struct {
 	Err        error    // the reason, in words for people
 	Cause      error    // the error of the command that failed; nil if none did
 
-	death string // see Death
+	death         string // see Death
+	isEndedByUndo bool   // see EndedByUndo
 }
 
 func (e *Error) Error() string {
@@ -338,6 +339,7 @@ func (m *Manager) Explain(ctx context.Context, w *port.World, verb, id string, c
 	if u, err := m.Find(ctx, w, id); err == nil {
 		e.Result, isDown = resultText(u), !u.Running() || u.Restarts > 0
 		e.death = deathOf(verb, u, e.Cause == nil)
+		e.isEndedByUndo = isReloadedByUndo(w, e.Unit) && !u.Running()
 	}
 	e.Lines = m.lastLog(ctx, w, verb, id)
 	if taken := findTakenPort(w.Host, slices.Concat(e.Lines, newFileLines(w.Host, e.Unit))); taken != nil {

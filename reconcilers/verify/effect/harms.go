@@ -8,6 +8,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/servers"
+	"golem/reconcilers/system/systemd"
 	"golem/scrolls"
 )
 
@@ -118,6 +119,8 @@ func unloadedFault(w *port.World, files []Pending) fault {
 	} else if slices.ContainsFunc(files, func(p Pending) bool { return p.verdict.Need == servers.MayNeedStart }) {
 		f.harm = fmt.Sprintf("%s reads %s, and no trigger asks for a restart. %s %s. If a reload is enough, write reload_on instead",
 			first.Unit, subject, whyNotUnasked(files), restartCost)
+	} else if systemd.IsSocket(first.Unit) {
+		f.harm += ". " + socketRestartCost
 	} else if why := whyNotUnasked(files); why != "" {
 		f.harm += ". " + strings.TrimSuffix(why, ".")
 	}

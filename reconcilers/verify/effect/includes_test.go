@@ -99,8 +99,9 @@ func TestOnlyAHarmlessReloadIsInferred(t *testing.T) {
 		}
 	}
 	for socket, want := range map[string]bool{"ssh": false, "other": true} {
-		h := serversAt(t, "ssh", map[string]string{invocationPrefix + socket + ".socket": ""})
+		h := serversAt(t, "ssh", map[string]string{})
 		l, c := timeline{host: h, Run: Run{Ignored: ignoreNothing}}, change{path: "/etc/ssh/sshd_config", to: "new"}
+		l.readers().sockets = []string{socket + ".socket"}
 		if got := l.pendingOf(c, "old", l.readers().readersOf(c.path), nil); len(got) != 1 || (l.unaskedAction(got[0]) == reload) != want {
 			t.Errorf("sshd beside %s.socket: %+v", socket, got)
 		}

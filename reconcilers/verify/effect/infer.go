@@ -85,10 +85,12 @@ func writesOf(t *port.Turn) []change {
 
 // needsOf returns the needs of one change, for the running services and for those that the run has started by then.
 func (f *Forecast) needsOf(ctx context.Context, w *port.World, c change, before string, coming *arrivals) (needs []Need) {
-	if readers := f.readers().readersOfChange(c); len(readers) > 0 {
+	if readers := f.readersOf(c); len(readers) > 0 {
 		for _, p := range f.pendingOf(c, before, readers, f.verifiedEarlier(ctx, w)) {
 			if action := f.unaskedAction(p); action != "" && f.lacksTrigger(w, p) {
 				needs, f.inferred[fileOfUnit{p.Unit, p.Path}] = append(needs, p.need(action)), true
+			} else if f.restartsSocketUnasked(w, p) {
+				needs = append(needs, p.need(restart))
 			}
 		}
 	}

@@ -21,7 +21,7 @@ func (m *Monitor) addUnjudged(t *port.Turn, at time.Duration) {
 }
 
 func (m *Monitor) isNew(unit string) bool {
-	return unit != "" && !slices.Contains(m.activeBefore, unit)
+	return unit != "" && !slices.Contains(m.activeBefore, unit) && !m.wasActiveSocket(unit)
 }
 
 // Infer returns the needs of the services that this run has started, and of the loaders that it has installed, for the files that it
@@ -37,7 +37,8 @@ func (m *Monitor) Infer(ctx context.Context) (needs []Need, _ error) {
 	}
 	m.mayHaveNewReaders = false
 	hasLoader := func(c change) bool { return subsystemOf(c.path) != nil && subsystemOf(c.path).unasked != nil }
-	if !slices.ContainsFunc(activeUnits(m.host, "*.service"), m.isNew) && !slices.ContainsFunc(unjudged, hasLoader) {
+	mayHaveNewUnits := slices.ContainsFunc(activeUnits(m.host, "*.service"), m.isNew) || m.changesSocket()
+	if !mayHaveNewUnits && !slices.ContainsFunc(unjudged, hasLoader) {
 		return nil, nil
 	}
 	m.judge(ctx, unjudged, m.isNew)

@@ -152,7 +152,7 @@ func (m *Monitor) AddTrigger(t port.Trigger, g *scrolls.Glyph, resource string) 
 // just before systemctl runs.
 func (m *Monitor) beforeAction(ctx context.Context, verb, unit string) (done func(error)) {
 	if systemd.Suffix(unit) != "service" {
-		return func(error) {}
+		return m.recordSocketStart(verb, unit)
 	}
 	var units []string
 	if m.isLive() {

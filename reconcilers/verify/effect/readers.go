@@ -58,6 +58,7 @@ type reader struct {
 type readerIndex struct {
 	host      *host.Host
 	services  []*service
+	sockets   []string                 // the active socket units; nil until needed
 	packages  []dpkg.Source            // nil until needed
 	mentions  []mention                // of certificates; nil until needed
 	named     []mention                // of all absolute paths; nil until needed

@@ -11,10 +11,11 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/proc"
 	"golem/reconcilers/host/rootfs"
+	"golem/reconcilers/system/systemd"
 	"golem/reconcilers/system/unitfiles"
 )
 
-// systemd keeps a link with this prefix for each active unit. Listing the links is much faster than systemctl.
+// systemd keeps a link with this prefix for each active service. Listing the links is much faster than systemctl.
 const invocationPrefix = "/run/systemd/units/invocation:"
 
 // A service is an active service that is meant to keep running.
@@ -70,17 +71,16 @@ func listServices(h *host.Host, names []string) (all []*service) {
 	return all
 }
 
-// startTimeOf returns when an active unit was started, or the zero time.
+// startTimeOf returns when an active unit was started, or the zero time. For a socket it returns the present, so that no edit counts as
+// missed: a daemon-reload alone may have closed the socket's listeners.
 func startTimeOf(h *host.Host, unit string) (started time.Time) {
+	if systemd.IsSocket(unit) {
+		return time.Now()
+	}
 	if link, err := os.Lstat(rootfs.Root(h.Root).Path(invocationPrefix + unit)); err == nil {
 		return link.ModTime()
 	}
 	return started
-}
-
-// hasSocket reports whether a service runs under an active socket of its own name.
-func hasSocket(h *host.Host, unit string) bool {
-	return len(activeUnits(h, strings.TrimSuffix(unit, ".service")+".socket")) > 0
 }
 
 // leaders returns the services that pass a reload or restart on to s, as postgresql does to postgresql@15-main.

@@ -100,7 +100,7 @@ var settingsElsewhere = pattern.Of(`(\.conf|[./]env(ironment)?)$`)
 // mayBeRead reports whether golem looks for the services that read a file.
 func mayBeRead(file string) bool {
 	isAuthority := host.Beneath(file, caDir) && subsystemOf(file) != nil
-	mayBeIncluded := settingsElsewhere().MatchString(file) || isZoneFile(file)
+	mayBeIncluded := settingsElsewhere().MatchString(file) || isZoneFile(file) || isSocketFile(file)
 	isForTLS := isAuthority || isCertificate(file)
 	return host.Beneath(file, "/etc") || isForTLS || mayBeIncluded
 }
@@ -217,7 +217,7 @@ func (l *timeline) isLoaded(p Pending) bool {
 // previous runs.
 func (l *timeline) pendingFiles(earlier []Pending) (all []Pending) {
 	omitted := l.omittedRestarts()
-	if len(l.changes) == 0 || len(l.readers().services) == 0 {
+	if len(l.changes) == 0 || (len(l.readers().services) == 0 && !l.changesSocket()) {
 		return omitted
 	}
 	first, last := map[string]change{}, map[string]change{}
@@ -230,7 +230,7 @@ func (l *timeline) pendingFiles(earlier []Pending) (all []Pending) {
 		if c != last[c.path] || l.needsNoRestart[c.path] || isUnloaded {
 			continue
 		}
-		all = append(all, l.pendingOf(c, first[c.path].from, l.readers().readersOfChange(c), earlier)...)
+		all = append(all, l.pendingOf(c, first[c.path].from, l.readersOf(c), earlier)...)
 	}
 	return append(slices.DeleteFunc(omitted, func(p Pending) bool { return slices.ContainsFunc(all, p.isSameFile) }), all...)
 }

@@ -187,7 +187,7 @@ func (l *timeline) mayBeRefused(p Pending) bool {
 func (l *timeline) withVerdict(p Pending) Pending {
 	load := servers.OfUnit(p.Unit).Load
 	p.verdict = l.verdicts[fileOfUnit{p.Unit, p.Path}]
-	p.advisesRestart = load.Reach == servers.SomeFiles || p.verdict.Need == servers.MayNeedStart || (load.DiesUnderSocket && hasSocket(l.host, p.Unit))
+	p.advisesRestart = load.Reach == servers.SomeFiles || p.verdict.Need == servers.MayNeedStart || (load.DiesUnderSocket && l.readers().hasSocket(p.Unit))
 	if p.verdict.Need >= servers.NeedsStart {
 		p.Needs, p.Setting, p.BreaksReload = restart, p.verdict.Setting, p.verdict.Need == servers.BreaksReload
 	}

@@ -41,8 +41,8 @@ func recordHarmless(byFile map[string]bool, file string, isHarmless bool) {
 	byFile[file] = (wasHarmless || !isRepeated) && isHarmless
 }
 
-// managerSetting matches the lines of a unit file that concern only systemd, and not the running process.
-var managerSetting = pattern.Of(`(?m)^(\s*#.*\n)*\s*(\[\w+\]|(Description|Documentation|Wants|Requires|After|Before|PartOf|BindsTo|Conflicts|` +
+// managerSetting matches a unit file's comments, and its lines that concern only systemd, and not the running process.
+var managerSetting = pattern.Of(`(?m)^\s*([#;].*|\[\w+\]|(Description|Documentation|Wants|Requires|After|Before|PartOf|BindsTo|Conflicts|` +
 	`On(Failure|Success)|WantedBy|RequiredBy|(Condition|Assert|StartLimit|Restart|Timeout)\w*|SuccessExitStatus|Kill(Mode|Signal)|` +
 	`Memory(Max|High|Low|Min|Limit)|CPU(Quota|Weight)|TasksMax|Exec(Condition|StartPre|StartPost|Reload|Stop|StopPost))\s*=.*)$`)
 
