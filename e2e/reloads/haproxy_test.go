@@ -78,7 +78,7 @@ var _ = add(server{
 		haproxyLine("global", "profiling.tasks on", "tell show profiling status | head -1"),
 		haproxyLine("global", "cpu-map 1/all 0", `grep Cpus_allowed_list /proc/$(worker)/status`),
 		haproxyLine("backend", "balance leastconn", "tell show stat | grep -c leastconn"),
-		haproxyLine("global", "maxpipes 77", ""),
+		haproxyLine("global", "maxpipes 77\nmaxconn 1000", ""),
 		{name: "chroot", from: "chroot /var/lib/haproxy", to: "chroot /srv/site"},
 		{name: "group", from: "group haproxy", to: "group nogroup"},
 		haproxyLine("global", "tune.bufsize 32768", `get / -H "X-Long: $(printf %020000d 0)" | head -1`),
