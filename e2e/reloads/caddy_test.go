@@ -32,23 +32,7 @@ localhost:8443 {
 `
 
 const caddySetup = webSetup + "cat >/etc/caddy/Caddyfile <<'END'\n" + caddyfile + `END
-chown caddy /etc/site/*; echo '{{ add 1 2 }}' >/srv/site/sum.html
-echo 1 >/proc/sys/net/ipv4/tcp_migrate_req`
-
-// caddyBurst opens many connections at once, so that some wait in the socket's queue.
-const caddyBurst = `python3 -c '
-import socket, time
-end = time.time() + 2
-while time.time() < end:
-    for s in [socket.create_connection(("127.0.0.1", 8080)) for _ in range(200)]:
-        s.sendall(b"GET / HTTP/1.0\r\n\r\n")
-        assert s.recv(4) == b"HTTP"
-        s.close()'`
-
-// caddyOneThread keeps Caddy from emptying that queue while it reloads, as a busy host would.
-const caddyOneThread = `mkdir -p /etc/systemd/system/caddy.service.d
-printf '[Service]\nEnvironment=GOMAXPROCS=1\n' >/etc/systemd/system/caddy.service.d/thread.conf; systemctl daemon-reload
-`
+chown caddy /etc/site/*; echo '{{ add 1 2 }}' >/srv/site/sum.html`
 
 func caddyLine(block, line, shows string) change {
 	return change{from: "# more " + block, to: line, shows: shows}
@@ -100,22 +84,15 @@ ls /var/log/caddy | grep -m1 -o '^site-'`,
 		},
 	},
 	clients: clients{quick: webClients.quick, slow: webClients.slow},
-	trials: append([]trial{
-		{name: "in use", setup: caddyOneThread, clients: clients{quick: caddyBurst}, change: caddyNewSite},
+	trials: []trial{
+		{name: "in use", change: caddyNewSite},
 		{
 			name: "with WebSockets", setup: "sed -i /header_up/d /etc/caddy/Caddyfile", clients: clients{open: webClients.open},
 			change: caddyNewSite, loss: "closes proxied WebSockets",
 		},
 		{
-			name: "without tcp_migrate_req", setup: caddyOneThread + "echo 0 >/proc/sys/net/ipv4/tcp_migrate_req",
-			clients: clients{quick: caddyBurst, slow: caddyBurst}, change: caddyNewSite, loss: "resets the connections",
-		},
-		{
 			name: "with admin off", setup: "sed -i 's/# more global/admin off/' /etc/caddy/Caddyfile", keeps: caddyReloads,
 			change: caddyNewSite, loss: "restart_on",
 		},
-	}, withHTTP3(trial{
-		name: "with HTTP/3", setup: "sed -i /protocols/d /etc/caddy/Caddyfile", clients: clients{slow: slowHTTP3},
-		change: caddyNewSite, loss: "ends HTTP/3 requests",
-	})...),
+	},
 })

@@ -4,16 +4,13 @@ const (
 	phpMain = "/etc/php/VERSION/fpm/php-fpm.conf"
 	phpPool = "/etc/php/VERSION/fpm/pool.d/www.conf"
 
-	phpTimeout  = `sed -i 's/^;process_control_timeout = 0/process_control_timeout = 30s/' ` + phpMain + "\n"
-	phpHarmless = phpTimeout + "echo 'request_terminate_timeout = 30s' >>" + phpPool
+	phpTimeout = `sed -i 's/^;process_control_timeout = 0/process_control_timeout = 30s/' ` + phpMain
 )
 
 const phpSetup = `echo '<?php echo "served";' | tee /srv/quick.php >/srv/quick.inc
 echo '<?php for ($i = 0; $i < 15; $i++) usleep(100000); echo "served";' >/srv/slow.php
-echo '<?php for ($i = 0; $i < 30; $i++) usleep(100000); echo "served";' >/srv/slower.php
 echo '<?php print_r(ini_get_all(null, false));' >/srv/settings.php
-printf '%s\n' '[port]' 'user = www-data' 'listen = 9000' 'pm = ondemand' 'pm.max_children = 1' 'request_terminate_timeout = 30s' \
-	>/etc/php/VERSION/fpm/pool.d/port.conf
+printf '%s\n' '[port]' 'user = www-data' 'listen = 9000' 'pm = ondemand' 'pm.max_children = 1' >/etc/php/VERSION/fpm/pool.d/port.conf
 printf '%s\n' 'ping.path = /ping' 'pm.status_path = /status' >>` + phpPool + `
 sed -i 's/^;rlimit_core = 0/rlimit_core = 4096/' ` + phpMain + `
 cat >>/root/functions.sh <<'END'
@@ -39,7 +36,7 @@ var (
 )
 
 var _ = add(server{
-	name: "PHP-FPM", unit: "phpVERSION-fpm", versions: "/etc/php", file: phpPool, setup: phpSetup, harmless: phpHarmless,
+	name: "PHP-FPM", unit: "phpVERSION-fpm", versions: "/etc/php", file: phpPool, setup: phpSetup, harmless: phpTimeout,
 	ready: "page /srv/quick.php | grep served", says: "page /srv/settings.php; logs",
 	source: "the directives of fpm_conf.c and of Debian's php.ini in 8.2, shuffled: the first 16 and 5 that can be seen. Then the common " +
 		"changes, and those of the sockets and limits that the main process inherits",
@@ -69,19 +66,15 @@ var _ = add(server{
 		uploadLimit, phpOneAddress,
 		phpIni("opcache.memory_consumption", "77"),
 		{name: "pool", isCommon: true, add: "[shop]\nuser = nobody\nlisten = /run/php/shop.sock\nlisten.owner = www-data\n" +
-			"pm = ondemand\npm.max_children = 1\nrequest_terminate_timeout = 30s"},
+			"pm = ondemand\npm.max_children = 1"},
 		{add: "listen.mode = 0666"},
 		{add: "rlimit_files = 777", shows: "credentials $(workers)"},
 	},
 	clients: clients{quick: "page /srv/quick.php | grep served", slow: "page /srv/slow.php | grep served"},
 	trials: []trial{
 		{name: "by default", change: uploadLimit, loss: "ends every running request"},
-		{name: "with both timeouts", setup: phpHarmless, change: uploadLimit},
-		{name: "with timeouts that are not loaded", state: phpHarmless, change: uploadLimit, loss: "ends every running request"},
-		{
-			name: "with a request beyond the timeout", setup: phpTimeout + "sed -i 's/= 30s/= 1s/' " + phpMain,
-			clients: clients{slow: "page /srv/slower.php | grep served"}, change: uploadLimit, loss: "ends long requests",
-		},
-		{name: "to one address", setup: phpHarmless, change: phpOneAddress, loss: "restart_on"},
+		{name: "with a timeout", setup: phpTimeout, change: uploadLimit},
+		{name: "with a timeout that is not loaded", state: phpTimeout, change: uploadLimit, loss: "ends every running request"},
+		{name: "to one address", setup: phpTimeout, change: phpOneAddress, loss: "restart_on"},
 	},
 })

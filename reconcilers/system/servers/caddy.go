@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"golem/reconcilers/host/rootfs"
 	"golem/reconcilers/system/settle"
 )
 
@@ -22,21 +21,12 @@ var _ = add(&Server{
 			}},
 			{What: "a certificate's file while it serves HTTP/3", Find: caddyStaleCertificates},
 		},
+		// Two losses remain without a proxy. App.Stop closes the HTTP/3 server at once. And listen_unix.go opens a second socket with
+		// SO_REUSEPORT, so a connection that waits in the first one's queue is reset.
 		Costs: []Cost{{
 			// Handler.Cleanup closes each upgraded connection. stream_close_delay of newer versions only puts that off.
 			Loss: "closes proxied WebSockets", While: "a `reverse_proxy` passes `Upgrade` on", Cure: "header_up -Upgrade",
 			Applies: func(c *Change) (bool, error) { return caddyProxiesStreams(c), nil },
-		}, {
-			// App.Stop closes the HTTP/3 server at once.
-			Loss: "ends HTTP/3 requests", While: "a site has HTTPS and `protocols` allows `h3`", Cure: "protocols h1 h2",
-			Applies: func(c *Change) (bool, error) { return caddyServesHTTP3(c.Before, c.IsLoaded), nil },
-		}, {
-			// listen_unix.go opens a second socket with SO_REUSEPORT, and closes the first one with its queue. Linux can move that queue.
-			Loss: "resets the connections that it has not accepted yet", While: "the sysctl `net.ipv4.tcp_migrate_req` is 0",
-			Cure: "net.ipv4.tcp_migrate_req = 1",
-			Applies: func(c *Change) (bool, error) {
-				return strings.TrimSpace(rootfs.Root(c.Host.Root).Read("/proc/sys/net/ipv4/tcp_migrate_req")) != "1", nil
-			},
 		}},
 	},
 	AtRest: settle.Server{Program: "caddy"},
@@ -116,9 +106,9 @@ func caddyProxiesStreams(c *Change) bool {
 }
 
 // caddyServesHTTP3 reports whether a site has HTTPS, unless the options of all servers leave HTTP/3 out.
-func caddyServesHTTP3(all Settings, isLoaded func(file string) bool) bool {
+func caddyServesHTTP3(all Settings) bool {
 	omitsHTTP3 := func(s Setting) bool {
-		return s.Name == "protocols" && !slices.Contains(s.Words(), "h3") && isLoaded(s.File)
+		return s.Name == "protocols" && !slices.Contains(s.Words(), "h3")
 	}
 	isOff, hasException := false, false
 	for i, s := range all {
@@ -145,8 +135,7 @@ func caddyAsksForHTTPS(s Setting) bool {
 
 // caddyStaleCertificates returns the changed files of `tls`. ListenQUIC keeps the listener of the first load, with its certificates.
 func caddyStaleCertificates(c *Change) (stale []Setting, _ error) {
-	always := func(string) bool { return true }
-	if !caddyServesHTTP3(c.Before, always) || !caddyServesHTTP3(c.After, always) {
+	if !caddyServesHTTP3(c.Before) || !caddyServesHTTP3(c.After) {
 		return nil, nil
 	}
 	for _, s := range c.Before.Named("tls") {

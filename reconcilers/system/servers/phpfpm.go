@@ -1,16 +1,10 @@
 package servers
 
 import (
-	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"golem/reconcilers/system/settle"
 )
-
-// phpCure names two lines, since only their combination lets each request finish.
-const phpCure = `process_control_timeout = 30s" and each pool with "request_terminate_timeout = 30s`
 
 var _ = add(&Server{
 	Name: "PHP-FPM", Units: "php*-fpm",
@@ -32,37 +26,18 @@ var _ = add(&Server{
 				return c.Removed("global:rlimit_files global:rlimit_core global:process.priority"), nil
 			}},
 		},
-		// fpm_pctl_action_next waits for the workers until process_control_timeout is over, and then kills them. New requests wait
-		// in the socket's queue meanwhile. max_execution_time does not bound a request, since it counts only processor time.
+		// fpm_pctl_action_next waits for the workers until process_control_timeout is over, and then kills those that still run. New
+		// requests wait in the socket's queue meanwhile.
 		Costs: []Cost{{
-			Loss: "ends every running request", While: "`process_control_timeout` is 0", Cure: phpCure,
-			Applies: func(c *Change) (bool, error) { return phpRunningTime(c, "global:process_control_timeout") == 0, nil },
-		}, {
-			Loss: "ends long requests", While: "a pool has no `request_terminate_timeout` within `process_control_timeout`", Cure: phpCure,
+			Loss: "ends every running request", While: "`process_control_timeout` is 0", Cure: "process_control_timeout = 30s",
 			Applies: func(c *Change) (bool, error) {
-				patience := phpRunningTime(c, "global:process_control_timeout")
-				return slices.ContainsFunc(c.Before.Named("listen"), func(pool Setting) bool {
-					longest := phpRunningTime(c, folded(pool.Scope)+":request_terminate_timeout")
-					return longest == 0 || longest > patience
-				}), nil
+				timeout, isSet := c.Running("global:process_control_timeout")
+				return !isSet || strings.Trim(timeout.Value, `"'0smhd`) == "", nil
 			},
 		}},
 	},
 	AtRest: settle.Server{Program: "php-fpm*", Main: settle.Wait{Call: settle.Epoll}, Workers: settle.Wait{Call: settle.Accept}},
 })
-
-// phpRunningTime returns a time with which the server certainly runs, or 0. fpm_conf_set_time has the units.
-func phpRunningTime(c *Change, name string) time.Duration {
-	s, isSet := c.Running(name)
-	value := strings.Trim(s.Value, `"'`)
-	digits := strings.TrimRight(value, "smhd")
-	count, err := strconv.Atoi(digits)
-	if !isSet || err != nil {
-		return 0
-	}
-	units := map[string]time.Duration{"": time.Second, "s": time.Second, "m": time.Minute, "h": time.Hour, "d": 24 * time.Hour}
-	return time.Duration(count) * units[value[len(digits):]]
-}
 
 // phpAddress returns the address in a pool's `listen`.
 func phpAddress(listen Setting) string {
