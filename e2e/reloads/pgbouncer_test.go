@@ -11,7 +11,7 @@ systemctl start postgresql@VERSION-main
 make_certificate old /srv/tls; make_certificate new /srv/tls
 cd /etc/pgbouncer
 install -o postgres -m 600 /srv/tls/old.key server.key; install -m 644 /srv/tls/old.crt server.crt
-printf '"admin" ""\n"postgres" ""\n"bob" ""\n' >userlist.txt
+printf '"admin" ""\n"postgres" ""\n"bob" ""\n"eve" "old"\n' >userlist.txt; sed s/old/new/ userlist.txt >/srv/userlist.txt
 echo 'host all admin 127.0.0.1/32 trust
 host all postgres 127.0.0.1/32 trust
 host all eve 127.0.0.1/32 md5' >hba.conf
@@ -71,8 +71,8 @@ var _ = add(server{
 			shows: "pooled -U bob -d pgbouncer -c 'SHOW version'",
 		},
 		{
-			name: "a user", files: map[string]string{"/etc/pgbouncer/userlist.txt": `+ "eve" "test"`}, isCommon: true,
-			shows: "PGPASSWORD=test pooled -U eve -d pgbouncer -c 'SHOW version'",
+			name: "a password", files: map[string]string{"/etc/pgbouncer/userlist.txt": "< /srv/userlist.txt"}, isCommon: true,
+			shows: "PGPASSWORD=new pooled -U eve -d pgbouncer -c 'SHOW version'",
 		},
 		{name: "a removed auth_user", from: "\nauth_user = postgres", to: ""},
 		{name: "a removed line of users", from: "bob = pool_mode=statement", to: "", shows: "console 'SHOW USERS' | grep -c statement"},
