@@ -1,5 +1,7 @@
 package reloads
 
+import "golem/e2e/internal/machine"
+
 // smtp defines a function that sends commands in one session, each after the answer to the one before, and prints the answers.
 const smtp = `smtp() {
 	exec 3<>/dev/tcp/127.0.0.1/25
@@ -29,8 +31,14 @@ printf 'Subject: slow\r\n\r\n' >&3; hold; send 'text\r\n.' '250 '`
 
 var newBanner = change{add: "smtpd_banner = $myhostname ESMTP\n  new", isCommon: true}
 
-// loopbackOnly moves the service smtp to one address.
-var loopbackOnly = change{name: "an address in master.cf", files: map[string]string{"/etc/postfix/master.cf": "< /root/loopback.cf"}}
+func postfixTrials() []trial {
+	trials := []trial{{name: "in use", state: smtp + heldMail, keeps: `postqueue -j | grep '"hold"'`, change: newBanner}}
+	if machine.IsDebian13OrNewer { // there the session outlives its service
+		return trials
+	}
+	loopbackOnly := change{files: map[string]string{"/etc/postfix/master.cf": "< /root/loopback.cf"}}
+	return append(trials, trial{name: "another address", change: loopbackOnly, loss: "ends the sessions on a port"})
+}
 
 var _ = add(server{
 	name: "Postfix", unit: "postfix", file: "/etc/postfix/main.cf",
@@ -38,6 +46,7 @@ var _ = add(server{
 make_certificate old /etc/postfix/tls; make_certificate new /etc/postfix/tls; cp /etc/postfix/tls/{old,site}.pem; mkdir /srv/authorities
 cp /etc/postfix/tls/old.crt /srv/authorities/old.pem; openssl rehash /srv/authorities
 sed 's/^smtp  *inet/127.0.0.1:smtp inet/' /etc/postfix/master.cf >/root/loopback.cf
+sed 's/^smtp  *inet.*/&\n  -o smtpd_tls_security_level=encrypt/' /etc/postfix/master.cf >/root/option.cf
 cat >/etc/postfix/main.cf <<'END'
 compatibility_level = 3.6
 myhostname = host1.test
@@ -51,7 +60,8 @@ smtpd_tls_security_level = may
 inet_interfaces = 127.0.0.1,
   [::1]
 END`,
-	ready:  "exec 3<>/dev/tcp/127.0.0.1/25; read -t 10 -u 3", // a missing milter makes the greeting an error
+	// A start leaves old copies in the chroot. A missing milter makes the greeting an error.
+	ready:  "grep -q CApath /etc/postfix/main.cf || rm -rf /var/spool/postfix/srv; exec 3<>/dev/tcp/127.0.0.1/25; read -t 10 -u 3",
 	says:   smtp + "smtp " + smtpEnvelope + " 'RCPT TO:<nobody-here@localhost>' 'RCPT TO:<bob@example.test>' 'RCPT TO:<bob>'",
 	source: "postconf -d of version 3.7, shuffled: the first that an SMTP client or the queue shows; then those that postconf(5) marks, and master.cf",
 	settings: []change{
@@ -84,8 +94,5 @@ END`,
 		},
 	},
 	clients: clients{quick: quickSMTP, open: openSMTP},
-	trials: []trial{
-		{name: "in use", state: smtp + heldMail, keeps: "postqueue -j | grep '\"hold\"'", change: newBanner},
-		{name: "another address", setup: "postconf inet_interfaces=all", change: loopbackOnly, loss: "break the server"},
-	},
+	trials:  postfixTrials(),
 })
