@@ -29,8 +29,8 @@ const (
 	keepSessions = "echo 'shutdown_clients = no' >/etc/dovecot/conf.d/98-sessions.conf"
 	greetIMAP    = "exec 3<>/dev/tcp/127.0.0.1/143; expect '* OK'\n"
 	logInToIMAP  = `printf 'a LOGIN ann secret\r\n' >&3; expect 'a OK'` + "\n"
-	// useIMAPSession outlasts the six seconds after which the master kills old processes.
-	useIMAPSession = greetIMAP + logInToIMAP + `hold; sleep 6; printf 'b NOOP\r\n' >&3; expect 'b OK'`
+	// useIMAPSession outlasts the ten idle seconds after which an old process ends its session.
+	useIMAPSession = greetIMAP + logInToIMAP + `hold; sleep 10; printf 'b NOOP\r\n' >&3; expect 'b OK'`
 	// inIMAPSession goes before a command that looks at the process of a session, which is $session.
 	inIMAPSession = greetIMAP + logInToIMAP + "session=$(pgrep -nu ann)\n"
 	// dovecotLog goes before a command that reads what a login has logged.
