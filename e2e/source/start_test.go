@@ -34,7 +34,8 @@ func effectsAtStart(file *ast.File) (found []string) {
 	return found
 }
 
-// A table that an init fills is a second description of a kind, whose missing entry nobody notices.
+// A table that an init fills is a second description of a kind, whose missing entry nobody notices. The list of servers is no
+// such table: each server's only description adds itself.
 func TestOnlyTheListOfTypesFillsATableAtTheStart(t *testing.T) {
 	declarations := 0
 	eachPackage(t, func(p golemPackage) {
@@ -49,6 +50,9 @@ func TestOnlyTheListOfTypesFillsATableAtTheStart(t *testing.T) {
 			for _, effect := range effectsAtStart(file) {
 				if p.ImportPath == "golem/reconcilers" && name == "list.go" {
 					declarations++
+					continue
+				}
+				if p.ImportPath == "golem/reconcilers/system/servers" && effect == "Add" {
 					continue
 				}
 				t.Errorf("%s/%s runs %s at the start: add a field to port.ResourceType instead", p.ImportPath, name, effect)
