@@ -3,7 +3,7 @@ package servers
 import "golem/internal/pattern"
 
 // A reload keeps the silences and the alerts. It cancels a notification that is under way, and sends that again.
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "Alertmanager", Units: "prometheus-alertmanager", Settings: "/etc/prometheus/alertmanager.yml",
 	Loads:                      pattern.Of(`^\s*(-|templates:).*(templates/|\.tm?pl)`),
 	ReadsCertificatesPerClient: true,

@@ -9,7 +9,7 @@ import (
 	"golem/reconcilers/system/settle"
 )
 
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "Apache", Units: "apache2", Settings: "/etc/apache2/apache2.conf /etc/php/*/apache2/php.ini /etc/php/*/apache2/conf.d/*.ini",
 	Load: Load{
 		Unasked: Reload, Syntax: lineSyntax{comments: "#", signs: " ", scopeAfter: apacheSectionAfter}.read,

@@ -12,7 +12,7 @@ import (
 var bindSyntax = blockSyntax{hasSlashComments: true}.read
 
 // Bind also has the directories in which golem looks for zones.
-var Bind = add(&Server{
+var Bind = Add(&Server{
 	Name: "BIND", Units: "named", Packages: "bind9", Settings: "/etc/bind/named.conf /etc/named.conf",
 	RelativeTo: "/var/cache/bind /var/lib/bind /var/named", Loads: pattern.Of(`\bfile\s+"`), ReadsAsUser: true,
 	Load: Load{

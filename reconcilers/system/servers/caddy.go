@@ -9,7 +9,7 @@ import (
 	"golem/reconcilers/system/settle"
 )
 
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "Caddy", Units: "caddy", Settings: "/etc/caddy/Caddyfile",
 	Load: Load{
 		Unasked: Reload, Syntax: caddySyntax,

@@ -1,6 +1,6 @@
 package servers
 
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "chrony", Units: "chrony", Settings: "/etc/chrony/chrony.conf",
 	Load: Load{Reach: NoSettings},
 })

@@ -2,7 +2,7 @@ package servers
 
 import "golem/reconcilers/system/settle"
 
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "dnsmasq", Units: "dnsmasq", Settings: "/etc/dnsmasq.conf /etc/dnsmasq.d/*",
 	Load:   Load{Reach: NoSettings},
 	AtRest: settle.Server{Program: "dnsmasq"},

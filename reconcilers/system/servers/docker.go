@@ -1,6 +1,6 @@
 package servers
 
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "Docker", Units: "docker", Packages: "docker*", Settings: "/etc/docker/daemon.json",
 	Load: Load{Reach: SomeFiles},
 })

@@ -7,7 +7,7 @@ import (
 	"golem/internal/pattern"
 )
 
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "Dovecot", Units: "dovecot", Packages: "dovecot-*", Settings: "/etc/dovecot/dovecot.conf",
 	// A reload replaces each process except the master and anvil (sig_settings_reload in src/master/main.c).
 	Load: Load{

@@ -8,7 +8,7 @@ import (
 	"golem/internal/pattern"
 )
 
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "Fail2ban", Units: "fail2ban",
 	// jail.conf(5) has the order. jail.conf includes the paths.
 	Settings: "/etc/fail2ban/fail2ban.conf /etc/fail2ban/fail2ban.d/*.conf /etc/fail2ban/fail2ban.local /etc/fail2ban/fail2ban.d/*.local " +

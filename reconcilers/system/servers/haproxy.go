@@ -18,7 +18,7 @@ import (
 	"golem/reconcilers/host/rootfs"
 )
 
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "HAProxy", Units: "haproxy", Settings: "/etc/haproxy/haproxy.cfg", Loads: pattern.Of(`errorfile|lua-load|\s-f\s|\bmap\w*\(`),
 	// A reload starts a new worker from the files. That inherits the listening sockets and the master's environment, and nothing else.
 	Load: Load{

@@ -1,6 +1,6 @@
 package servers
 
 // Enterprise Linux builds and starts Apache in its own way, and no test has tried its reload.
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "httpd", Units: "httpd", Settings: "/etc/httpd/conf/httpd.conf",
 })

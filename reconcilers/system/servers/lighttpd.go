@@ -1,6 +1,6 @@
 package servers
 
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "lighttpd", Units: "lighttpd", Settings: "/etc/lighttpd/lighttpd.conf",
 	Load: Load{Reach: SomeFiles},
 })

@@ -1,6 +1,6 @@
 package servers
 
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "memcached", Units: "memcached", Settings: "/etc/memcached.conf",
 	Load: Load{Reach: NoSettings},
 })

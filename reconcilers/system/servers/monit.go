@@ -6,7 +6,7 @@ import (
 	"golem/internal/pattern"
 )
 
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "Monit", Units: "monit", Settings: "/etc/monit/monitrc",
 	// A reload stops the web server, saves the services' states, and parses all files anew (do_reinit in src/monit.c).
 	Load: Load{

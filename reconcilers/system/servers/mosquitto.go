@@ -7,7 +7,7 @@ import (
 )
 
 //nolint:misspell // mosquitto is a package
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "Mosquitto", Units: "mosquitto", Settings: "/etc/mosquitto/mosquitto.conf", Loads: pattern.Of(`^\s*(password|acl|psk)_file\s`),
 	Load: Load{
 		Unasked: Reload, Reach: SomeSettings, Syntax: lineSyntax{comments: "#", signs: " ", scopeAfter: listenerOrBridgeAfter}.read,

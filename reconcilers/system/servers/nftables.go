@@ -1,6 +1,6 @@
 package servers
 
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "nftables", Units: "nftables", Settings: "/etc/nftables.conf",
 	Load: Load{Costs: []Cost{{Loss: "may drop the rules of other programs"}}},
 })

@@ -10,7 +10,7 @@ import (
 	"golem/reconcilers/system/settle"
 )
 
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "nginx", Units: "nginx", Packages: "nginx*", Settings: "/etc/nginx/nginx.conf",
 	Load: Load{
 		Unasked: Reload, BlocksHangUp: true, Syntax: blockSyntax{}.read,

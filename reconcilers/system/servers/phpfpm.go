@@ -6,7 +6,7 @@ import (
 	"golem/reconcilers/system/settle"
 )
 
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "PHP-FPM", Units: "php*-fpm",
 	Settings:             "/etc/php/VERSION/fpm/php-fpm.conf /etc/php/VERSION/fpm/php.ini /etc/php/VERSION/fpm/conf.d/*.ini",
 	HasSemicolonComments: true,

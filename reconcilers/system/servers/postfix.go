@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "Postfix", Units: "postfix", Settings: "/etc/postfix/main.cf /etc/postfix/master.cf",
 	// A reload replaces each process except the master, once it has served its client (master(8), SIGHUP).
 	Load: Load{

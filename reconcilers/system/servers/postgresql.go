@@ -20,7 +20,7 @@ import (
 	"golem/reconcilers/system/settle"
 )
 
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "PostgreSQL", Units: "postgresql", Packages: "postgresql*", Settings: "/etc/postgresql/*/*/postgresql.conf /etc/postgresql/*/*/pg_[hi]*.conf",
 	Load: Load{
 		Unasked: Reload, Reach: SomeSettings, Syntax: postgresSyntax,

@@ -15,7 +15,7 @@ var prometheusLog = Log{Refuses: pattern.Of(`error reloading config|loading conf
 // manual. They read the file of --web.config.file for each request, but choose their protocols at their start.
 var prometheusStarts = []Start{{What: "turning TLS or HTTP/2 on or off", Names: "tls_server_config http2"}}
 
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "Prometheus", Units: "prometheus", Settings: "/etc/prometheus/prometheus.yml", Loads: pattern.Of(`^\s*(-|rule_files:).*(rule|alert)`),
 	ReadsCertificatesPerClient: true,
 	Load: Load{

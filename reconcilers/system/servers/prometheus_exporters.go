@@ -1,6 +1,6 @@
 package servers
 
 // A reload ends some exporters.
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "the exporters of Prometheus", Units: "prometheus*", Log: prometheusLog,
 })

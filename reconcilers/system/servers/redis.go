@@ -1,6 +1,6 @@
 package servers
 
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "Redis", Units: "redis-server", Settings: "/etc/redis/redis.conf",
 	Load: Load{Reach: NoSettings},
 })

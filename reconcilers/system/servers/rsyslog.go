@@ -8,7 +8,7 @@ import (
 )
 
 // rsyslogd(8): SIGHUP only closes its files. During a restart, systemd's syslog.socket keeps the messages of local programs.
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "rsyslog", Units: "rsyslog", Settings: "/etc/rsyslog.conf",
 	Load: Load{
 		Unasked: Restart, Reach: NoSettings, Syntax: rsyslogInputs,

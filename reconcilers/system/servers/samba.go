@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "Samba", Units: "smbd", Packages: "samba", Settings: "/etc/samba/smb.conf", HasSemicolonComments: true,
 	Load: Load{
 		Unasked: Reload, Reach: SomeSettings, Syntax: iniSyntax,

@@ -60,8 +60,6 @@ type Log struct {
 
 var all []*Server
 
-var add = Add
-
 // Add puts a server into the list while the program starts. Each description calls it, so that a new server needs no line in another file.
 func Add(s *Server) *Server {
 	all = append(all, s)

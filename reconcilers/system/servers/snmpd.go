@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "snmpd", Units: "snmpd", Settings: "/etc/snmp/snmpd.conf /etc/snmp/snmpd.local.conf /usr/share/snmp/snmpd.conf",
 	// snmpd.conf(5) marks none. A reload calls each directive's handler again (update_config in agent/agent_read_config.c).
 	Load: Load{

@@ -7,7 +7,7 @@ import (
 	"golem/internal/pattern"
 )
 
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "Squid", Units: "squid", Settings: "/etc/squid/squid.conf", Loads: pattern.Of(`^\s*acl\s`),
 	Load: Load{
 		Unasked: Reload, Reach: SomeSettings, Syntax: wordSyntax,

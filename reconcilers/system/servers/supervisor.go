@@ -1,7 +1,7 @@
 package servers
 
 // A reload restarts all of Supervisor's programs.
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "Supervisor", Units: "supervisor", Settings: "/etc/supervisor/supervisord.conf",
 	Load: Load{Reach: SomeFiles},
 })

@@ -2,7 +2,7 @@ package servers
 
 import "golem/internal/pattern"
 
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "Tinyproxy", Units: "tinyproxy", Settings: "/etc/tinyproxy/tinyproxy.conf", Loads: pattern.Of(`(?i)^\s*filter\s`),
 	Load: Load{Reach: SomeFiles},
 })

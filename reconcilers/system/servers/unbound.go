@@ -17,7 +17,7 @@ import (
 // A reload builds the whole server anew, apart from what perform_setup in daemon/unbound.c and daemon_open_shared_ports in
 // daemon/daemon.c have set up as root. It also drops the queries that wait for another server, and closes TCP connections. No
 // setting avoids that, and a resolver's clients ask again.
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "Unbound", Units: "unbound", Settings: "/etc/unbound/unbound.conf", Loads: pattern.Of(`^\s*(zonefile|root-hints):`),
 	Load: Load{
 		Unasked: Reload, Reach: SomeSettings, Syntax: unboundSyntax,

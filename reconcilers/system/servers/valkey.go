@@ -1,6 +1,6 @@
 package servers
 
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "Valkey", Units: "valkey-server", Settings: "/etc/valkey/valkey.conf",
 	Load: Load{Reach: NoSettings},
 })

@@ -1,6 +1,6 @@
 package servers
 
-var _ = add(&Server{
+var _ = Add(&Server{
 	Name: "vsftpd", Units: "vsftpd", Settings: "/etc/vsftpd.conf",
 	Load: Load{Reach: SomeFiles},
 })
