@@ -49,7 +49,7 @@ func (t Test) causeIn(h *host.Host, output string) string {
 
 // withheldCause formats an error without its text: only its location, and the command that prints it.
 func (t Test) withheldCause(place, summary string) string {
-	command := strings.TrimSpace(host.CommandText(t.command) + " " + cmp.Or(t.row.fallback, t.row.operand))
+	command := strings.TrimSpace(host.CommandText(t.command) + " " + cmp.Or(t.row.Fallback, t.row.Operand))
 	return fmt.Sprintf("%s: %s; the file may hold secrets, so see: %s", place, summary, command)
 }
 

@@ -7,8 +7,8 @@ import (
 )
 
 func TestTheHAProxyConfigTestUsesTheFlagsFromItsUnit(t *testing.T) {
-	r := &table[slices.IndexFunc(table, func(r row) bool { return r.name == "haproxy" })]
-	test := Test{Unit: r.unit, row: r, command: strings.Fields(r.command)}
+	r := &table()[slices.IndexFunc(table(), func(r row) bool { return r.Name == "haproxy" })]
+	test := Test{Unit: r.Unit, row: r, command: strings.Fields(r.Command)}
 	for options, want := range map[string]string{
 		"-Ws -f /etc/a.cfg -p /run/haproxy.pid": "-c -Ws -f /etc/a.cfg",
 		"-D -f /etc/a.cfg -dr":                  "-c -dr -f /etc/a.cfg",

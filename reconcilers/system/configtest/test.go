@@ -44,7 +44,7 @@ type Test struct {
 }
 
 // ID identifies a test. The name in Check is not unique, because a program may have several instances or tests.
-func (t Test) ID() string { return t.command[0] + " " + t.Unit + t.row.part + t.file }
+func (t Test) ID() string { return t.command[0] + " " + t.Unit + t.row.Part + t.file }
 
 // A memory holds the settings and cached test results of a host for the lifetime of the process.
 type memory struct {
@@ -92,8 +92,8 @@ func Matches(patterns []string, check string) bool {
 // Mistyped returns a warning for each "config:" pattern that matches no test.
 func Mistyped(patterns []string) (sentences []string) {
 	var names []string
-	for _, r := range table {
-		names = append(names, r.name)
+	for _, r := range table() {
+		names = append(names, r.Name)
 	}
 	for _, pattern := range patterns {
 		program, isForTests := strings.CutPrefix(pattern, "config:")
@@ -108,25 +108,25 @@ func Mistyped(patterns []string) (sentences []string) {
 // Installed returns the tests of the programs that a host has.
 func Installed(h *host.Host) (all []Test) {
 	root := rootfs.Root(h.Root)
-	for i := range table {
-		r := &table[i]
-		if IsIgnored(h, "config:"+r.name) || (r.unless != "" && !root.Lacks(r.unless)) {
+	for i := range table() {
+		r := &table()[i]
+		if IsIgnored(h, "config:"+r.Name) || (r.Unless != "" && !root.Lacks(r.Unless)) {
 			continue
 		}
-		for _, match := range root.Glob(cmp.Or(r.each, "/")) {
+		for _, match := range root.Glob(cmp.Or(r.Each, "/")) {
 			var stars []string
-			for at, name := range strings.Split(r.each, "/") {
+			for at, name := range strings.Split(r.Each, "/") {
 				if name == "*" {
 					stars = append(stars, fmt.Sprint("$", len(stars)/2+1), strings.Split(match, "/")[at])
 				}
 			}
 			fill := strings.NewReplacer(stars...).Replace
 			t := Test{
-				Check: "config:" + r.name, Unit: fill(r.unit), row: r,
-				command: strings.Fields(fill(r.command)), reads: strings.Fields(fill(r.reads)), creates: strings.Fields(fill(r.creates)),
+				Check: "config:" + r.Name, Unit: fill(r.Unit), row: r,
+				command: strings.Fields(fill(r.Command)), reads: strings.Fields(fill(r.Reads)), creates: strings.Fields(fill(r.Creates)),
 			}
-			if r.unitOfRPM != "" && rpm.Manages(h) {
-				t.Unit = r.unitOfRPM
+			if r.UnitOfRPM != "" && rpm.Manages(h) {
+				t.Unit = r.UnitOfRPM
 			}
 			if r.parse != nil {
 				t.file, t.reads = match, []string{match, root.Real(match)}
@@ -143,7 +143,7 @@ func Installed(h *host.Host) (all []Test) {
 // IsShippedFault reports whether a test finds a fault in its package's own configuration. A run that installs the package has
 // not caused that fault.
 func IsShippedFault(fault string) bool {
-	return slices.ContainsFunc(table, func(r row) bool { return r.shippedFault != "" && strings.Contains(fault, r.shippedFault) })
+	return slices.ContainsFunc(table(), func(r row) bool { return r.ShippedFault != "" && strings.Contains(fault, r.ShippedFault) })
 }
 
 // Run runs the test. fault is "" if the program accepts its configuration. err is set if the test could not run.
@@ -163,7 +163,7 @@ func (t Test) RunBeforeRestart(ctx context.Context, h *host.Host, limit time.Dur
 	memoryOf(h).hung.Delete(host.CommandText(t.command))
 	memoryOf(h).lastPass = pass{t.ID(), t.Unit, h.ChangeCount(), t.inputs(h)}
 	fault, isTolerated, err := t.run(ctx, h)
-	if fault != "" || err != nil || t.row.judge != nil { // do not cache a test with a judge function: its result depends on more than the configuration files
+	if fault != "" || err != nil || t.row.Judge != nil { // do not cache a test with a judge function: its result depends on more than the configuration files
 		memoryOf(h).lastPass = pass{}
 	}
 	if passed, _ := memoryOf(h).passedFirst.Load(t.ID()); isTolerated && passed != true {
@@ -182,25 +182,25 @@ func (t Test) run(ctx context.Context, h *host.Host) (fault string, isTolerated 
 		return "", false, err
 	}
 	r, hasFailed := t.row, err != nil
-	if r.judge != nil && (!hasFailed || r.anyExit) {
-		return t.causeIn(h, r.judge(rootfs.Root(h.Root), out)), false, nil
+	if r.Judge != nil && (!hasFailed || r.AnyExit) {
+		return t.causeIn(h, r.Judge(rootfs.Root(h.Root), out)), false, nil
 	}
-	if !hasFailed && !r.anyExit {
+	if !hasFailed && !r.AnyExit {
 		return "", false, nil
 	}
 	said := cmp.Or(strings.TrimSpace(string(out.Stderr)), string(out.Stdout))
-	isHarmless := !hasFailed || containsAny(said, r.harmless)
+	isHarmless := !hasFailed || containsAny(said, r.Harmless)
 	if !isHarmless {
-		if fatal := t.matchCause(h, r.fatal, out); fatal != "" {
+		if fatal := t.matchCause(h, r.Fatal, out); fatal != "" {
 			return fatal, false, nil
 		}
 	}
-	switch tolerated := t.matchCause(h, r.tolerated, out); {
+	switch tolerated := t.matchCause(h, r.Tolerated, out); {
 	case tolerated != "":
 		return tolerated, true, nil
 	case isHarmless:
 		return "", false, nil
-	case containsAny(said, r.unable):
+	case containsAny(said, r.Unable):
 		return "", false, errors.New(t.causeIn(h, said))
 	}
 	return cmp.Or(t.causeIn(h, said), t.causeIn(h, err.Error())), false, nil
@@ -220,7 +220,7 @@ func (t Test) execute(ctx context.Context, h *host.Host) (out host.Output, err e
 		return out, err
 	}
 	tempDir := ""
-	if t.row.needsTempDir {
+	if t.row.NeedsTempDir {
 		if tempDir, err = os.MkdirTemp(root.Path("/run"), "golem-configtest-"); err != nil {
 			return out, err
 		}
@@ -247,37 +247,37 @@ func (t Test) execute(ctx context.Context, h *host.Host) (out host.Output, err e
 // buildCommand returns the test's command, with the configuration and the variables that the server's unit gives the server.
 func (t Test) buildCommand(root rootfs.Root) (c host.Command, err error) {
 	r := t.row
-	c = host.Command{Argv: slices.Clone(t.command), Dir: "/", Stdin: []byte(r.stdin), Timeout: cmp.Or(t.limit, Timeout), MaxOutput: maxOutput, DefaultUmask: true}
+	c = host.Command{Argv: slices.Clone(t.command), Dir: "/", Stdin: []byte(r.Stdin), Timeout: cmp.Or(t.limit, Timeout), MaxOutput: maxOutput, DefaultUmask: true}
 	c.Unset = []string{"PGHOST", "PGHOSTADDR", "PGPORT", "PGSERVICE", "PGUSER"} // they would lead psql to another server
 	var server []string
 	if t.Unit != "" {
 		files := unitfiles.Read(root)
 		server, c.Env = files.Command(files.Unit(t.Unit))
 	}
-	if len(server) > 0 && r.options+r.operandOptions != "" {
-		program := cmp.Or(r.server, t.command[0])
+	if len(server) > 0 && r.Options+r.OperandOptions != "" {
+		program := cmp.Or(r.Server, t.command[0])
 		if path.Base(server[0]) != path.Base(program) {
 			return c, fmt.Errorf("%s runs another program than %s", t.Unit, program)
 		}
-		if r.server == "" {
+		if r.Server == "" {
 			c.Argv[0] = server[0] // test with the unit's binary, which may be a custom build
 		}
 	}
-	if containsAny(strings.Join(server, " "), r.unsupported) {
+	if containsAny(strings.Join(server, " "), r.Unsupported) {
 		return c, fmt.Errorf("%s has a configuration that %s cannot read", t.Unit, host.CommandText(t.command))
 	}
-	options, operand := pickOptions(server, r.options), strings.Fields(r.operand)
+	options, operand := pickOptions(server, r.Options), strings.Fields(r.Operand)
 	if options == nil {
-		options = strings.Fields(r.fallback)
+		options = strings.Fields(r.Fallback)
 	}
-	if picked := pickOptions(server, r.operandOptions); picked != nil {
+	if picked := pickOptions(server, r.OperandOptions); picked != nil {
 		operand = picked[len(picked)-1:]
 	}
-	flags := slices.DeleteFunc(slices.Clone(server), func(arg string) bool { return !slices.Contains(strings.Fields(r.flags), arg) })
+	flags := slices.DeleteFunc(slices.Clone(server), func(arg string) bool { return !slices.Contains(strings.Fields(r.Flags), arg) })
 	c.Argv, c.Secret = slices.Concat(c.Argv, flags, options, operand), len(options) > 0
-	c.Description = "testing the configuration of " + r.name // the options are hidden, since they may hold a password
-	if r.user != "" {
-		c.As, err = credentialsOf(r.user)
+	c.Description = "testing the configuration of " + r.Name // the options are hidden, since they may hold a password
+	if r.User != "" {
+		c.As, err = credentialsOf(r.User)
 	}
 	return c, err
 }

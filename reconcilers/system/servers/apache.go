@@ -44,6 +44,10 @@ var _ = Add(&Server{
 		}},
 	},
 	AtRest: settle.Server{Program: "apache2", HasWorkers: true, Main: settle.Wait{Call: settle.Select}, Workers: settle.Wait{Call: settle.Read}},
+	Tests: []ConfigTest{{
+		Name: "apache", Command: "/usr/sbin/apache2ctl -t", Unit: "apache2.service", Reads: "/etc/apache2",
+		Creates: "/run/apache2 /run/apache2/socks /run/lock/apache2",
+	}},
 })
 
 // apacheSectionAfter is a scopeAfter for sections like <Directory /srv>. A section's name has no slashes in the scope.

@@ -33,6 +33,11 @@ var Bind = Add(&Server{
 	},
 	Log:    Log{Refuses: pattern.Of(`reloading configuration failed`), Skips: pattern.Of(`not loaded due to errors|address in use`)},
 	AtRest: settle.Server{Program: "named"},
+	Tests: []ConfigTest{{
+		Name: "bind", Each: "/usr/sbin/named", Command: "/usr/bin/named-checkconf -z", Unit: "named.service", Reads: "/etc/bind /etc/default/named",
+		Server: "named", Options: "-t", OperandOptions: "-c",
+		Tolerated: pattern.Of(`(?m)^(dns_\w+: .*|zone \S+: .*(?:failed: |has no|has 0|not loaded).*)`),
+	}},
 })
 
 // bindQueryCategory returns the logging category "queries" if a change adds or removes it, since that is the default of querylog.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/pattern"
 	"golem/reconcilers/system/settle"
 )
 
@@ -30,6 +31,12 @@ var _ = Add(&Server{
 		}},
 	},
 	AtRest: settle.Server{Program: "caddy"},
+	Tests: []ConfigTest{{
+		// `caddy validate` finds more, but it creates keys and logs.
+		Name: "caddy", Each: "/etc/caddy", Command: "/usr/bin/caddy adapt", Unit: "caddy.service", Reads: "/etc/caddy", NeedsTempDir: true,
+		Options: "--config -c --adapter", Fallback: "--config /etc/caddy/Caddyfile", Unsupported: []string{".json", "--resume", "--envfile"},
+		Fatal: pattern.Of(`(?m)^Error: (.*)`),
+	}},
 })
 
 // caddyGlobal is the scope of the global options, whose block has no head.

@@ -20,6 +20,11 @@ var _ = Add(&Server{
 		Costs: []Cost{{Loss: "ends every session", While: "`shutdown_clients` is not `no`", Cure: "shutdown_clients = no", Applies: shutsDownClients}},
 	},
 	Log: Log{Refuses: pattern.Of(`error reading configuration`), Skips: pattern.Of(`listen\(.*\) failed`)},
+	Tests: []ConfigTest{{
+		// -x makes doveconf read the certificates, too. Ask for one arbitrary setting, or it would print the private keys.
+		Name: "dovecot", Command: "/usr/bin/doveconf -x", Operand: "protocols", Unit: "dovecot.service", Reads: "/etc/dovecot",
+		Server: "dovecot", Options: "-c",
+	}},
 })
 
 // dovecotSyntax also reads a setting without spaces around its "=".

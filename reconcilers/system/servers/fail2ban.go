@@ -32,6 +32,11 @@ var _ = Add(&Server{
 			Applies: hasJailSetByHand,
 		}},
 	},
+	Tests: []ConfigTest{{
+		Name: "fail2ban", Command: "/usr/bin/fail2ban-client --test", Unit: "fail2ban.service", Reads: "/etc/fail2ban",
+		Server: "fail2ban-server", Options: "-c", Fatal: pattern.Of(`(Failed during configuration: .*)`), Tolerated: pattern.Of(`ERROR +(.*)`),
+		ShippedFault: "any log file for sshd jail", // on Debian 12 without rsyslog
+	}},
 })
 
 // fail2banSyntax reads the format of Python's configparser, in which a deeper indentation continues a value. A scope begins with

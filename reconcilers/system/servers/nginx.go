@@ -40,6 +40,11 @@ var _ = Add(&Server{
 	},
 	Log:    Log{Refuses: pattern.Of(`\[emerg\] .*((bind|listen|open|socket)\(\)|while previously|cannot|could not|not found|zone| in /)`)},
 	AtRest: settle.Server{Program: "nginx", HasWorkers: true, ReplacesWorkers: true},
+	Tests: []ConfigTest{{
+		Name: "nginx", Command: "/usr/sbin/nginx -t -q", Unit: "nginx.service", Options: "-c -p -g", Reads: "/etc/nginx",
+		Creates: "/run/nginx.pid /var/log/nginx/access.log /var/log/nginx/error.log /var/cache/nginx/* " +
+			"/var/lib/nginx/body /var/lib/nginx/fastcgi /var/lib/nginx/proxy /var/lib/nginx/scgi /var/lib/nginx/uwsgi",
+	}},
 })
 
 // nginxListen returns the address and the options of a `listen` for TCP.

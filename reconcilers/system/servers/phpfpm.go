@@ -37,6 +37,10 @@ var _ = Add(&Server{
 		}},
 	},
 	AtRest: settle.Server{Program: "php-fpm*", Main: settle.Wait{Call: settle.Epoll}, Workers: settle.Wait{Call: settle.Accept}},
+	Tests: []ConfigTest{{
+		Name: "php-fpm", Each: "/etc/php/*/fpm", Command: "/usr/sbin/php-fpm$1 --test --nodaemonize --force-stderr", Unit: "php$1-fpm.service",
+		Options: "--fpm-config -y -c", Reads: "/etc/php/$1/fpm", Creates: "/var/log/php$1-fpm.log",
+	}},
 })
 
 // phpAddress returns the address in a pool's `listen`.

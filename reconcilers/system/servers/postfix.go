@@ -31,6 +31,12 @@ var _ = Add(&Server{
 			Applies: func(c *Change) (bool, error) { return len(c.Removed("master/inet:*")) > 0, nil },
 		}},
 	},
+	Tests: []ConfigTest{
+		{Name: "postfix", Each: "/etc/postfix/main.cf", Command: "/usr/sbin/postconf -M", Unit: "postfix.service", Reads: "/etc/postfix"},
+		// Use postmap, which validates the values as each daemon does. postconf checks only the syntax, and `postfix check`
+		// creates directories.
+		{Name: "postfix", Each: "/etc/postfix/main.cf", Command: "/usr/sbin/postmap -q x static:x", Unit: "postfix.service", Reads: "/etc/postfix"},
+	},
 })
 
 // postfixSyntax gives a service of master.cf its type as the scope, after "master/".

@@ -33,6 +33,17 @@ var _ = Add(&Server{
 	},
 	Log:    Log{Refuses: pattern.Of(`no changes were applied`), Skips: pattern.Of(`was not reloaded`)},
 	AtRest: settle.Server{Program: "postgres", HasWorkers: true, Workers: settle.Wait{Call: settle.Epoll, Timeout: 200 * time.Millisecond}},
+	Tests: []ConfigTest{
+		{
+			Name: "postgresql", Each: "/etc/postgresql/*/*/postgresql.conf", User: "postgres", Unit: "postgresql@$1-$2.service",
+			Command: "/usr/lib/postgresql/$1/bin/postgres -C data_directory -D /etc/postgresql/$1/$2", Reads: "/etc/postgresql/$1/$2", Judge: dataDirFault,
+		},
+		{
+			Name: "postgresql", Each: "/etc/postgresql/*/*/pg_hba.conf", User: "postgres", Unit: "postgresql@$1-$2.service",
+			Command: "/usr/bin/psql --cluster $1/$2 -XwAt -d postgres", Stdin: hbaQuery, Reads: "/etc/postgresql/$1/$2",
+			AnyExit: true, Judge: func(_ rootfs.Root, out host.Output) string { return string(out.Stdout) },
+		},
+	},
 })
 
 // postgresLine captures the name and the value of a setting. It matches no rule of pg_hba.conf or pg_ident.conf, which have more words.
@@ -235,4 +246,17 @@ func askAsUserOf(c *Change, p proc.Process, argv ...string) (string, error) {
 	}
 	out, err := c.Host.Do(c.Context, command)
 	return string(out.Stdout), err
+}
+
+// hbaQuery makes a running PostgreSQL parse pg_hba.conf. It skips rules that can never match, since they do not stop a start.
+const hbaQuery = `SELECT 'pg_hba.conf, line ' || line_number || ': ' || coalesce(error, 'invalid rule') FROM pg_hba_file_rules
+WHERE type IS NULL LIMIT 1`
+
+// dataDirFault checks the permissions of PostgreSQL's data directory, which the server checks only when it starts.
+func dataDirFault(root rootfs.Root, out host.Output) string {
+	dir := strings.TrimSpace(string(out.Stdout))
+	if info, err := os.Stat(root.Path(dir)); err == nil && info.Mode()&0o027 != 0 {
+		return fmt.Sprintf("data directory %q has invalid permissions: %04o, and not 0700 or 0750", dir, info.Mode().Perm())
+	}
+	return ""
 }

@@ -34,6 +34,11 @@ var _ = Add(&Server{
 		}},
 	},
 	Log: prometheusLog,
+	Tests: []ConfigTest{{
+		Name: "prometheus", Each: "/usr/bin/prometheus", Command: "/usr/bin/promtool check config", Operand: "/etc/prometheus/prometheus.yml",
+		Unit: "prometheus.service", Reads: "/etc/prometheus /etc/default/prometheus", Server: "prometheus", OperandOptions: "--config.file",
+		Fatal: pattern.Of(`FAILED: (parsing YAML .*\n?.*)`), Tolerated: pattern.Of(`FAILED:\s+(.*\n?.*)`),
+	}},
 })
 
 // prometheusSyntax is a Syntax that returns only the settings that a rule names.

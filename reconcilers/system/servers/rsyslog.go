@@ -14,6 +14,10 @@ var _ = Add(&Server{
 		Unasked: Restart, Reach: NoSettings, Syntax: rsyslogInputs,
 		Costs: []Cost{{Loss: "loses the messages of other hosts", While: "it has a network input", Applies: hasNetworkInput}},
 	},
+	Tests: []ConfigTest{{
+		Name: "rsyslog", Command: "/usr/sbin/rsyslogd -N1", Unit: "rsyslog.service", Options: "-f", Reads: "/etc/rsyslog.conf /etc/rsyslog.d",
+		Tolerated: pattern.Of(`rsyslogd: (.*) \[v\d`),
+	}},
 })
 
 var (

@@ -3,6 +3,8 @@ package servers
 import (
 	"slices"
 	"strings"
+
+	"golem/internal/pattern"
 )
 
 var _ = Add(&Server{
@@ -37,6 +39,12 @@ var _ = Add(&Server{
 			return isOfShare || isOfModule || isSambaDefault(s)
 		},
 	},
+	Tests: []ConfigTest{{
+		Name: "samba", Each: "/usr/sbin/smbd", Command: "/usr/bin/testparm --suppress-prompt", Unit: "smbd.service", Reads: "/etc/samba",
+		Server: "smbd", OperandOptions: "-s --configfile", AnyExit: true,
+		Fatal: pattern.Of(`(.*\nError loading services)`), Tolerated: pattern.Of(`(Unknown parameter encountered: .*)`),
+		Harmless: []string{"Loaded services file OK"}, // smbd starts in spite of testparm's later findings
+	}},
 })
 
 // isSambaDefault reports whether a line is one of those that many files have, although it only repeats a default.

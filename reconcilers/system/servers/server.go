@@ -39,8 +39,9 @@ type Server struct {
 	// ReadsCertificatesPerClient is true if a new certificate needs no load.
 	ReadsCertificatesPerClient bool
 
-	Load Load
-	Log  Log
+	Load  Load
+	Log   Log
+	Tests []ConfigTest
 	// AtRest lets the server's watch end once it has settled. Each needs mistakes in e2e/servers that the early end must not miss.
 	AtRest settle.Server
 }

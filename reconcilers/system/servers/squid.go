@@ -34,6 +34,11 @@ var _ = Add(&Server{
 		Costs: []Cost{{Loss: "closes its ports for a moment"}},
 	},
 	Log: Log{Skips: pattern.Of(`cannot bind socket`)},
+	Tests: []ConfigTest{{
+		Name: "squid", Command: "/usr/sbin/squid -k parse", Unit: "squid.service", Options: "-f -n", Reads: "/etc/squid", AnyExit: true,
+		Fatal:     pattern.Of(`(FATAL: Bungled .*|ERROR: unrecognized .*|FATAL: .*)`),
+		Tolerated: pattern.Of(`(\S+ unrecognized: .*|ERROR: Can not open file .*)`),
+	}},
 })
 
 // squidChangedStores returns the changes of `cache_dir`, except those of the size and options of a store with one file for each object.

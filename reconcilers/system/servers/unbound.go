@@ -54,6 +54,11 @@ var _ = Add(&Server{
 		}},
 	},
 	AtRest: settle.Server{Program: "unbound"},
+	Tests: []ConfigTest{{
+		Name: "unbound", Command: "/usr/sbin/unbound-checkconf", Unit: "unbound.service", Reads: "/etc/unbound /etc/default/unbound",
+		Server: "unbound", OperandOptions: "-c", Fatal: pattern.Of(`(?m)(^/\S+ error: .*|error: .*)`),
+		Harmless: []string{"/var/lib/unbound/root.key: No such file"}, // its unit creates the file
+	}},
 })
 
 var unboundClauses = strings.Fields("server remote-control forward-zone stub-zone auth-zone view rpz python dynlib dnstap dnscrypt cachedb ipset")
