@@ -2,15 +2,14 @@ package backup
 
 import (
 	"path"
-	"slices"
-	"syscall"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/data/files"
-	"golem/reconcilers/data/pending"
 	"golem/reconcilers/host"
 	"golem/reconcilers/host/proc"
+	"golem/reconcilers/system/servers"
 	"golem/reconcilers/undo/changeset"
 )
 
@@ -39,31 +38,10 @@ func idsIn(dir string, names []string) (ids []fileID) {
 	return ids
 }
 
-// A serverProgram is a server that golem knows by the name of its process.
-type serverProgram struct {
-	marks  []string       // the names in its directory that show its data
-	lock   string         // an open file in that directory; "" if that is the working directory
-	signal syscall.Signal // makes it save its data and exit, without waiting for its clients
-}
-
-var (
-	mariadbProgram = &serverProgram{marks: []string{"ibdata1"}, signal: syscall.SIGTERM}
-	// redisProgram has the mark ".", because its directory is empty until its first save.
-	redisProgram = &serverProgram{marks: []string{".", "dump.rdb", "appendonly.aof", "appendonlydir"}, signal: syscall.SIGTERM}
-	// dovecotProgram renames a mail at each change of its flags, and restic misses a file that is renamed under it.
-	dovecotProgram = &serverProgram{}
-
-	postgresProgram = &serverProgram{marks: []string{"PG_VERSION"}, signal: syscall.SIGINT}
-	serverPrograms  = map[string]*serverProgram{
-		"postgres": postgresProgram, "postmaster": postgresProgram, "mariadbd": mariadbProgram, "mysqld": mariadbProgram,
-		"redis-server": redisProgram, "valkey-server": redisProgram, "keydb-server": redisProgram, "dovecot": dovecotProgram,
-		"mongod": {marks: []string{"WiredTiger"}, lock: "WiredTiger.lock", signal: syscall.SIGTERM},
-	}
-)
-
-// A runningServer is the main process of a serverProgram.
+// A runningServer is the main process of a server whose files are no backup while it runs.
 type runningServer struct {
-	*serverProgram
+	data    servers.Data
+	isMail  bool // Dovecot renames a mail at each change of its flags, and restic misses a file that is renamed under it
 	process proc.Process
 	name    string
 	files   []fileID
@@ -73,30 +51,39 @@ func runningServers(root string) (all []runningServer, _ error) {
 	processes, err := proc.All(root)
 	for _, p := range processes {
 		name := p.Name()
-		if program := serverPrograms[name]; program != nil && proc.Under(root, p.Parent()).Name() != name {
-			all = append(all, runningServer{program, p, name, program.filesOf(p)})
+		known := servers.OfProcess(name)
+		hasFiles := known != nil && (known.Data.Marks != "" || known == servers.Dovecot)
+		if hasFiles && proc.Under(root, p.Parent()).Name() != name {
+			s := runningServer{data: known.Data, isMail: known == servers.Dovecot, process: p, name: name}
+			s.files = s.findFiles()
+			all = append(all, s)
 		}
 	}
 	return all, host.Wrap(err, "list", "/proc")
 }
 
-func (s *serverProgram) filesOf(p proc.Process) (ids []fileID) {
-	switch {
-	case s == dovecotProgram && !p.IsInContainer():
-		return []fileID{anyMaildir}
-	case s.lock == "":
-		return idsIn(p.Path("cwd"), s.marks)
+// marks returns the names that show the server's directory. One that is empty until the first save is its own mark.
+func (s runningServer) marks() []string {
+	if s.data.IsInMemory {
+		return strings.Fields(". " + s.data.Marks)
 	}
-	for _, d := range p.Descriptors(0) {
-		if path.Base(d.Target) == s.lock {
-			ids = append(ids, idsIn(p.Path("root")+path.Dir(d.Target), s.marks)...)
+	return strings.Fields(s.data.Marks)
+}
+
+func (s runningServer) findFiles() (ids []fileID) {
+	switch {
+	case s.isMail && !s.process.IsInContainer():
+		return []fileID{anyMaildir}
+	case s.data.Lock == "":
+		return idsIn(s.process.Path("cwd"), s.marks())
+	}
+	for _, d := range s.process.Descriptors(0) {
+		if path.Base(d.Target) == s.data.Lock {
+			ids = append(ids, idsIn(s.process.Path("root")+path.Dir(d.Target), s.marks())...)
 		}
 	}
 	return ids
 }
-
-// databaseHomes may still be empty, since these servers keep their data in memory.
-var databaseHomes = []string{"/var/lib/redis", "/var/lib/valkey"}
 
 // serverData is an item's knowledge of its servers, which the second pass takes from the first.
 type serverData struct {
@@ -111,8 +98,8 @@ func (c *itemCopy) noteServerFile(e files.Entry, inUse map[fileID]bool) {
 	switch {
 	case e.Name == maildirMark && c.project() == "":
 		id = anyMaildir
-	case slices.Contains(pending.DatabaseFiles, e.Name):
-	case e.IsDir() && (inUse[id] || slices.Contains(databaseHomes, e.Path)):
+	case servers.IsDataMark(e.Name):
+	case e.IsDir() && (inUse[id] || servers.IsHomeOfDataInMemory(e.Path)):
 		dir = e.Path
 	default:
 		return

@@ -64,7 +64,7 @@ func (s serverStopper) find(ctx context.Context, d *draft) (live []liveServer, _
 			continue
 		}
 		if slices.ContainsFunc(holders, func(c *itemCopy) bool { return d.declared.forbidsStop(c.item) }) {
-			d.snapshot.HasLiveDatabase = d.snapshot.HasLiveDatabase || server.serverProgram != dovecotProgram
+			d.snapshot.HasLiveDatabase = d.snapshot.HasLiveDatabase || !server.isMail
 			continue
 		}
 		one := liveServer{runningServer: server, item: holders[0].item, dir: holders[0].dirOf(server)}
@@ -72,7 +72,7 @@ func (s serverStopper) find(ctx context.Context, d *draft) (live []liveServer, _
 		if ownerErr != nil {
 			one.obstacle = causeOf(ownerErr)
 		}
-		if server.serverProgram == redisProgram && !s.redis.savesToDisk(ctx, server.process, command) {
+		if server.data.IsInMemory && !s.redis.savesToDisk(ctx, server.process, command) {
 			continue
 		}
 		live = append(live, one)
@@ -91,7 +91,7 @@ func (s serverStopper) find(ctx context.Context, d *draft) (live []liveServer, _
 func (d *draft) hasDumpOf(running runningServer) bool {
 	return slices.ContainsFunc(d.servers, func(s server) bool {
 		isSame := func(id fileID) bool { return slices.Contains(running.files, id) }
-		return s.Err == nil && s.DataDir != "" && slices.ContainsFunc(idsIn(s.DataDir, running.marks), isSame)
+		return s.Err == nil && s.DataDir != "" && slices.ContainsFunc(idsIn(s.DataDir, running.marks()), isSame)
 	})
 }
 
@@ -197,7 +197,7 @@ func (s serverStopper) stop(ctx context.Context, live []liveServer, named []stri
 	first, last := slices.Clone(named), map[string]liveServer{}
 	for i := range live {
 		server := &live[i]
-		if server.serverProgram == redisProgram && server.obstacle == "" {
+		if server.data.IsInMemory && server.obstacle == "" {
 			server.obstacle = s.redis.whyCannotSave(ctx, server.process) // its stop would lose the keys
 		}
 		if server.obstacle != "" || (server.container != nil && slices.Contains(named, server.container.Line())) {
@@ -207,7 +207,7 @@ func (s serverStopper) stop(ctx context.Context, live []liveServer, named []stri
 		var findErr error
 		if server.unit != "" {
 			found, findErr = s.units.RunningOf(ctx, server.unit)
-		} else if found, findErr = s.units.StopsWith(ctx, *server.container); server.serverProgram != nil {
+		} else if found, findErr = s.units.StopsWith(ctx, *server.container); server.process.PID != 0 { // golem knows no process of an unknown server
 			last[server.container.Line()] = *server
 		}
 		if first, err = lists.AppendMissing(first, found), errors.Join(err, findErr); len(lists.Without(found, named)) > 0 {
@@ -219,7 +219,7 @@ func (s serverStopper) stop(ctx context.Context, live []liveServer, named []stri
 	for _, line := range ofServers {
 		server := last[line]
 		err = errors.Join(err, s.stopper.stopWith(ctx, []string{line}, func(ctx context.Context, _ []string) ([]string, error) {
-			return s.units.StopServer(ctx, *server.container, server.process.PID, server.signal, patience)
+			return s.units.StopServer(ctx, *server.container, server.process.PID, server.data.StopSignal, patience)
 		}))
 	}
 	return first, err

@@ -27,9 +27,6 @@ const (
 	FilledDir = stopped.BackupStateDir + "/filled" // has the finished jobs, until the next backup
 )
 
-// DatabaseFiles are the names by which PostgreSQL, MariaDB, MongoDB and Redis mark their directories.
-var DatabaseFiles = []string{"PG_VERSION", "ibdata1", "WiredTiger", "dump.rdb", "appendonly.aof", "appendonlydir"}
-
 // Undeclared is the name for all items that have no step of their own, like a database that was created by hand.
 // Their jobs have a file of this name.
 const Undeclared = "undeclared"

@@ -6,6 +6,7 @@ import (
 	"golem/internal/pattern"
 	"golem/reconcilers/kinds/apt/txn"
 	"golem/reconcilers/system/dpkg"
+	"golem/reconcilers/system/servers"
 )
 
 // A plan only counts a long list of new dependencies, but names the kernels, boot loaders and servers among them.
@@ -17,8 +18,7 @@ var (
 	kernelName     = pattern.Of(`^(linux-image|proxmox-kernel|pve-kernel|raspberrypi-kernel)(-|$)`)
 	bootLoaderName = pattern.Of(`^(grub2?|grub-(pc|efi|efi-[a-z0-9]+|cloud-[a-z0-9]+|ieee1275|xen|legacy)|shim-signed|systemd-boot|` +
 		`extlinux|syslinux|lilo|refind|u-boot(-menu|-rpi)?|flash-kernel)$`)
-	serverName = pattern.Of(`-(server|daemon|fpm)(-|$)|^(apache2|nginx|lighttpd|caddy|haproxy|postfix|dovecot-core|bind9|unbound|dnsmasq|` +
-		`memcached|rpcbind|samba|cups|slapd|postgresql-[0-9.]+)$`)
+	serverName = pattern.Of(`-(server|daemon|fpm)(-|$)|^(rpcbind|cups)$`)
 	// partOfServer matches the libraries and data that are named after a server.
 	partOfServer = pattern.Of(`^(lib|python3?-|node-|ruby-|golang-)|-(common|core|data|doc|dev|compat)(-[0-9.]+)?$`)
 	serverRole   = pattern.Of(`(^|, )(httpd|mail-transport-agent|time-daemon|[a-z0-9-]+-server)\b`)
@@ -32,7 +32,7 @@ func (v view) roleOf(e txn.Effect, isOneOfMany bool) string {
 		return "kernel"
 	case bootLoaderName().MatchString(name):
 		return "boot loader"
-	case serverName().MatchString(name) && (!partOfServer().MatchString(name) || name == "dovecot-core"):
+	case servers.HasProgram(name), serverName().MatchString(name) && !partOfServer().MatchString(name):
 		return "server"
 	case !isOneOfMany || strings.HasPrefix(name, "lib"):
 		return ""

@@ -3,8 +3,8 @@ package compose
 import (
 	"slices"
 
-	"golem/internal/pattern"
 	"golem/reconcilers/data/pending"
+	"golem/reconcilers/system/servers"
 	"golem/scrolls"
 )
 
@@ -12,9 +12,6 @@ const stopArgument = "stop_for_backup"
 
 // ForbidsStop reports whether a project's arguments say that no backup may stop its databases.
 func ForbidsStop(a scrolls.Attrs) bool { return a[stopArgument] == false }
-
-// databaseImage matches the usual images of the servers in pending.DatabaseFiles, each of which has a VOLUME for its data.
-var databaseImage = pattern.Of(`(^|/)(postgres|postgresql|postgis|pgvector|timescaledb|mariadb|mysql|mongo|mongodb)([:@]|$)`)
 
 // describeBackupStop tells the plan of a change that each backup will stop some services unasked.
 func (t *turn) describeBackupStop() string {
@@ -30,10 +27,10 @@ func (t *turn) describeBackupStop() string {
 			images[name] = s.Image
 		}
 	}
-	isDatabaseDir := func(m mount) bool { return m.IsWritable && databaseTarget().MatchString(m.Target) }
+	isDatabaseDir := func(m mount) bool { return m.IsWritable && servers.IsDataInImage(m.Target) }
 	for name, image := range images {
 		mountsDatabase := t.model != nil && slices.ContainsFunc(t.model.mountsOf(name), isDatabaseDir)
-		if mountsDatabase || databaseImage().MatchString(image) || redisImage().MatchString(image) {
+		if mountsDatabase || servers.OfImage(image) != nil {
 			return "each backup stops its databases for a moment"
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"golem/internal/pattern"
 	"golem/reconcilers/data/checkpoint"
 	"golem/reconcilers/data/files"
-	"golem/reconcilers/data/pending"
+	"golem/reconcilers/system/servers"
 	"golem/scrolls"
 )
 
@@ -24,12 +24,7 @@ type dataChoice struct {
 
 func (c dataChoice) isEmpty() bool { return len(c.list)+len(c.anonymous) == 0 }
 
-var (
-	databaseTarget = pattern.Of(`^/(var/lib/(postgresql|mysql|mariadb|clickhouse|influxdb2?)|data/db|bitnami/(postgresql|mariadb|mysql|mongodb))(/|$)`)
-	// redisImage matches the servers that may have no file in /data until they stop.
-	redisImage   = pattern.Of(`(^|/)(redis|valkey|keydb)([:@]|$)`)
-	databaseFile = pattern.Of(`\.(db|sqlite3?)$`)
-)
+var databaseFile = pattern.Of(`\.(db|sqlite3?)$`)
 
 // A mount beyond these limits probably has uploads or media beside its database, so golem copies only the database.
 const (
@@ -87,7 +82,7 @@ func (d dataFinder) databasesIn(ctx context.Context, service string, one mount) 
 	if dir == "" || one.isSystems() {
 		return nil, err
 	}
-	isServers := databaseTarget().MatchString(one.Target) || (one.Target == "/data" && redisImage().MatchString(d.To.Services[service].Image))
+	isServers := servers.IsDataInImage(one.Target) || (one.Target == "/data" && servers.KeepsDataInMemory(d.To.Services[service].Image))
 	isRunning := d.From.Services[service].has(statusUp)
 	if names, _ := d.w.Host.ReadDir(dir); isServers && (isRunning || len(names) > 0) { // a file or an unreadable directory has no names
 		return []string{""}, nil
@@ -108,7 +103,7 @@ func (d dataFinder) searchDatabases(top string) (parts []string, _ error) {
 	err := files.Walker{
 		Skips: func(file string) bool {
 			depth, name := depthOf(file), path.Base(file)
-			showsDatabase := slices.Contains(pending.DatabaseFiles, name) || databaseFile().MatchString(name)
+			showsDatabase := servers.IsDataMark(name) || databaseFile().MatchString(name)
 			if depth <= 1 || (depth <= deepest && showsDatabase) {
 				return name == checkpoint.PlaceName
 			}
@@ -117,7 +112,7 @@ func (d dataFinder) searchDatabases(top string) (parts []string, _ error) {
 		},
 		Visit: func(e files.Entry) error {
 			switch {
-			case e.Path != top && slices.Contains(pending.DatabaseFiles, e.Name):
+			case e.Path != top && servers.IsDataMark(e.Name):
 				parts = append(parts, strings.TrimPrefix(path.Dir(e.Path), top))
 			case e.IsFile() && databaseFile().MatchString(e.Name):
 				parts = append(parts, strings.TrimPrefix(e.Path, top))

@@ -8,6 +8,7 @@ import (
 
 	"golem/internal/phrases"
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/servers"
 )
 
 // Compose gives a service with a new name new anonymous volumes. Only the scroll's author knows whether that service is an
@@ -93,7 +94,7 @@ func (t *turn) guessSuccessor(m *model, was service, taken []any) (name, target 
 			if dir == "" {
 				continue
 			}
-			isAboutToSave := was.has(statusUp) && redisImage().MatchString(was.Image)
+			isAboutToSave := was.has(statusUp) && servers.KeepsDataInMemory(was.Image)
 			if names, err := t.w.Host.ReadDir(dir); err != nil || len(names) > 0 || isAboutToSave {
 				return name, one.Target, nil
 			}

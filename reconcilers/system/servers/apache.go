@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"golem/internal/pattern"
+	"golem/reconcilers/host/proc"
 	"golem/reconcilers/system/settle"
 )
 
@@ -48,6 +49,8 @@ var _ = Add(&Server{
 		Name: "apache", Command: "/usr/sbin/apache2ctl -t", Unit: "apache2.service", Reads: "/etc/apache2",
 		Creates: "/run/apache2 /run/apache2/socks /run/lock/apache2",
 	}},
+	ProgramPackages: "apache2", Processes: "apache2 httpd",
+	Caches: func(p proc.Process) bool { return strings.Contains(p.Read("maps"), "/mod_cache.so") },
 })
 
 // apacheSectionAfter is a scopeAfter for sections like <Directory /srv>. A section's name has no slashes in the scope.

@@ -38,6 +38,7 @@ var Bind = Add(&Server{
 		Server: "named", Options: "-t", OperandOptions: "-c",
 		Tolerated: pattern.Of(`(?m)^(dns_\w+: .*|zone \S+: .*(?:failed: |has no|has 0|not loaded).*)`),
 	}},
+	ProgramPackages: "bind9",
 })
 
 // bindQueryCategory returns the logging category "queries" if a change adds or removes it, since that is the default of querylog.

@@ -37,6 +37,7 @@ var _ = Add(&Server{
 		Options: "--config -c --adapter", Fallback: "--config /etc/caddy/Caddyfile", Unsupported: []string{".json", "--resume", "--envfile"},
 		Fatal: pattern.Of(`(?m)^Error: (.*)`),
 	}},
+	ProgramPackages: "caddy",
 })
 
 // caddyGlobal is the scope of the global options, whose block has no head.

@@ -10,4 +10,5 @@ var _ = Add(&Server{
 		Name: "dnsmasq", Each: "/etc/default/dnsmasq", Command: "/usr/sbin/dnsmasq --test -7 /etc/dnsmasq.d,.dpkg-dist,.dpkg-old,.dpkg-new",
 		Unit: "dnsmasq.service", Reads: "/etc/dnsmasq.conf /etc/dnsmasq.d", Unable: []string{"cannot access directory /etc/dnsmasq.d"},
 	}},
+	ProgramPackages: "dnsmasq",
 })

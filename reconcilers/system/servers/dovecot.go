@@ -7,7 +7,8 @@ import (
 	"golem/internal/pattern"
 )
 
-var _ = Add(&Server{
+// Dovecot renames a mail at each change of its flags, so a backup stops it, although it has no Data.
+var Dovecot = Add(&Server{
 	Name: "Dovecot", Units: "dovecot", Packages: "dovecot-*", Settings: "/etc/dovecot/dovecot.conf",
 	// A reload replaces each process except the master and anvil (sig_settings_reload in src/master/main.c).
 	Load: Load{
@@ -25,6 +26,7 @@ var _ = Add(&Server{
 		Name: "dovecot", Command: "/usr/bin/doveconf -x", Operand: "protocols", Unit: "dovecot.service", Reads: "/etc/dovecot",
 		Server: "dovecot", Options: "-c",
 	}},
+	ProgramPackages: "dovecot-core", Processes: "dovecot",
 })
 
 // dovecotSyntax also reads a setting without spaces around its "=".

@@ -49,6 +49,7 @@ var _ = Add(&Server{
 		Name: "haproxy", Command: "/usr/sbin/haproxy -c", Unit: "haproxy.service", Options: "-f -L -C", Fallback: "-f /etc/haproxy/haproxy.cfg",
 		Flags: "-W -Ws -dr -dW", Reads: "/etc/haproxy /etc/default/haproxy", Harmless: []string{"Configuration file has no error"},
 	}},
+	ProgramPackages: "haproxy",
 })
 
 var haproxySection = pattern.Of(`^(global|defaults|frontend|backend|listen|peers|resolvers|userlist|mailers|cache|program|ring|` +

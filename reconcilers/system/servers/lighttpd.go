@@ -12,4 +12,5 @@ var _ = Add(&Server{
 		Reads: "/etc/lighttpd", Creates: "/var/cache/lighttpd/compress", AnyExit: true, Tolerated: pattern.Of(`WARNING: (unknown config-key: .*)`),
 		Fatal: pattern.Of(`\.c\.\d+\) (source: .*|.*\s*\z)`),
 	}},
+	ProgramPackages: "lighttpd",
 })

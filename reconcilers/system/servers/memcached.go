@@ -2,5 +2,6 @@ package servers
 
 var _ = Add(&Server{
 	Name: "memcached", Units: "memcached", Settings: "/etc/memcached.conf",
-	Load: Load{Reach: NoSettings},
+	Load:            Load{Reach: NoSettings},
+	ProgramPackages: "memcached",
 })

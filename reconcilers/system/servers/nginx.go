@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"golem/internal/pattern"
+	"golem/reconcilers/host/proc"
 	"golem/reconcilers/system/settle"
 )
 
@@ -45,6 +46,8 @@ var _ = Add(&Server{
 		Creates: "/run/nginx.pid /var/log/nginx/access.log /var/log/nginx/error.log /var/cache/nginx/* " +
 			"/var/lib/nginx/body /var/lib/nginx/fastcgi /var/lib/nginx/proxy /var/lib/nginx/scgi /var/lib/nginx/uwsgi",
 	}},
+	ProgramPackages: "nginx", Processes: "nginx openresty",
+	Caches: func(p proc.Process) bool { return strings.Contains(p.Read("cmdline"), "cache manager") },
 })
 
 // nginxListen returns the address and the options of a `listen` for TCP.

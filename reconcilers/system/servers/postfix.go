@@ -37,6 +37,7 @@ var _ = Add(&Server{
 		// creates directories.
 		{Name: "postfix", Each: "/etc/postfix/main.cf", Command: "/usr/sbin/postmap -q x static:x", Unit: "postfix.service", Reads: "/etc/postfix"},
 	},
+	ProgramPackages: "postfix",
 })
 
 // postfixSyntax gives a service of master.cf its type as the scope, after "master/".

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"golem/internal/pattern"
@@ -43,6 +44,13 @@ var _ = Add(&Server{
 			Command: "/usr/bin/psql --cluster $1/$2 -XwAt -d postgres", Stdin: hbaQuery, Reads: "/etc/postgresql/$1/$2",
 			AnyExit: true, Judge: func(_ rootfs.Root, out host.Output) string { return string(out.Stdout) },
 		},
+	},
+	ProgramPackages: "postgresql-[0-9] postgresql-[0-9][0-9] postgresql-[0-9].[0-9]", Processes: "postgres postmaster",
+	Data: Data{
+		Dirs: "/var/lib/postgresql", Packages: "postgresql postgresql-[0-9] postgresql-[0-9][0-9]", Series: 1,
+		IsNotCopied: true, // an update keeps the old cluster
+		Marks:       "PG_VERSION", StopSignal: syscall.SIGINT,
+		Images: "postgres postgresql postgis pgvector timescaledb", ImageDirs: "/var/lib/postgresql /bitnami/postgresql",
 	},
 })
 

@@ -39,6 +39,7 @@ var _ = Add(&Server{
 		Unit: "prometheus.service", Reads: "/etc/prometheus /etc/default/prometheus", Server: "prometheus", OperandOptions: "--config.file",
 		Fatal: pattern.Of(`FAILED: (parsing YAML .*\n?.*)`), Tolerated: pattern.Of(`FAILED:\s+(.*\n?.*)`),
 	}},
+	Data: Data{Dirs: "/var/lib/prometheus", Packages: "prometheus", Series: 1},
 })
 
 // prometheusSyntax is a Syntax that returns only the settings that a rule names.

@@ -1,6 +1,15 @@
 package servers
 
+import (
+	"syscall"
+)
+
 var _ = Add(&Server{
 	Name: "Redis", Units: "redis-server", Settings: "/etc/redis/redis.conf",
-	Load: Load{Reach: NoSettings},
+	Load:      Load{Reach: NoSettings},
+	Processes: "redis-server keydb-server",
+	Data: Data{
+		Dirs: "/var/lib/redis", Packages: "redis-server", Series: 2,
+		Marks: "dump.rdb appendonly.aof appendonlydir", StopSignal: syscall.SIGTERM, IsInMemory: true, Images: "redis keydb",
+	},
 })

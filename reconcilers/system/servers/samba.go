@@ -45,6 +45,7 @@ var _ = Add(&Server{
 		Fatal: pattern.Of(`(.*\nError loading services)`), Tolerated: pattern.Of(`(Unknown parameter encountered: .*)`),
 		Harmless: []string{"Loaded services file OK"}, // smbd starts in spite of testparm's later findings
 	}},
+	ProgramPackages: "samba",
 })
 
 // isSambaDefault reports whether a line is one of those that many files have, although it only repeats a default.

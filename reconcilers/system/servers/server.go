@@ -2,6 +2,7 @@
 //
 //   - server.go has the description and the list of all servers.
 //   - load.go says which action loads which setting, and at what cost. judge.go applies those rules to a [Change].
+//   - configtest.go describes the test of its configuration, and data.go its data.
 //   - setting.go has the settings of a server, and syntax.go reads them from a text.
 //
 // e2e/reloads proves each description on the real program. CONTRIBUTING.md says how to add a server.
@@ -15,6 +16,7 @@ import (
 	"strings"
 
 	"golem/internal/pattern"
+	"golem/reconcilers/host/proc"
 	"golem/reconcilers/system/settle"
 )
 
@@ -25,6 +27,10 @@ type Server struct {
 	Units string
 	// Packages bring the unit. It defaults to Units.
 	Packages string
+	// ProgramPackages have the program itself, if their names do not say that they have a server. A plan names such a dependency.
+	ProgramPackages string
+	// Processes has the names of its processes, without wildcards. Only Data.Marks and Caches need them.
+	Processes string
 
 	// Settings has the files that the server reads without an include line, in its order. VERSION is the number in the unit's name.
 	Settings string
@@ -42,6 +48,9 @@ type Server struct {
 	Load  Load
 	Log   Log
 	Tests []ConfigTest
+	Data  Data
+	// Caches reports whether one of the server's processes may answer requests from a cache.
+	Caches func(proc.Process) bool
 	// AtRest lets the server's watch end once it has settled. Each needs mistakes in e2e/servers that the early end must not miss.
 	AtRest settle.Server
 }
@@ -73,14 +82,31 @@ func All() []*Server { return all }
 // OfUnit returns the description of a service. That of an unknown server is empty.
 func OfUnit(unit string) *Server {
 	name, _, _ := strings.Cut(strings.TrimSuffix(unit, ".service"), "@")
-	at := slices.IndexFunc(all, func(s *Server) bool { return slices.Contains(strings.Fields(s.Units), name) })
-	if at < 0 {
-		at = slices.IndexFunc(all, func(s *Server) bool { return matchesAny(s.Units, name) })
+	if s := find(func(s *Server) bool { return hasWord(s.Units, name) }); s != nil {
+		return s
 	}
-	if at < 0 {
-		return &Server{}
+	return cmp.Or(find(func(s *Server) bool { return matchesAny(s.Units, name) }), &Server{})
+}
+
+// OfProcess returns the server that has processes with a name, or nil.
+func OfProcess(name string) *Server {
+	return find(func(s *Server) bool { return hasWord(s.Processes, name) })
+}
+
+// HasProgram reports whether a package has the program of a server that takes connections.
+func HasProgram(pkg string) bool {
+	return find(func(s *Server) bool { return matchesAny(s.ProgramPackages, pkg) }) != nil
+}
+
+func find(isWanted func(*Server) bool) *Server {
+	if at := slices.IndexFunc(all, isWanted); at >= 0 {
+		return all[at]
 	}
-	return all[at]
+	return nil
+}
+
+func hasWord(list, word string) bool {
+	return strings.Contains(list, word) && slices.Contains(strings.Fields(list), word)
 }
 
 func matchesAny(globs, name string) bool {

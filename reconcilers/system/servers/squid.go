@@ -39,6 +39,7 @@ var _ = Add(&Server{
 		Fatal:     pattern.Of(`(FATAL: Bungled .*|ERROR: unrecognized .*|FATAL: .*)`),
 		Tolerated: pattern.Of(`(\S+ unrecognized: .*|ERROR: Can not open file .*)`),
 	}},
+	Processes: "squid", Caches: alwaysCaches,
 })
 
 // squidChangedStores returns the changes of `cache_dir`, except those of the size and options of a store with one file for each object.

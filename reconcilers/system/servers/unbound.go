@@ -59,6 +59,7 @@ var _ = Add(&Server{
 		Server: "unbound", OperandOptions: "-c", Fatal: pattern.Of(`(?m)(^/\S+ error: .*|error: .*)`),
 		Harmless: []string{"/var/lib/unbound/root.key: No such file"}, // its unit creates the file
 	}},
+	ProgramPackages: "unbound",
 })
 
 var unboundClauses = strings.Fields("server remote-control forward-zone stub-zone auth-zone view rpz python dynlib dnstap dnscrypt cachedb ipset")

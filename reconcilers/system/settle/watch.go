@@ -3,7 +3,6 @@
 //
 //   - watch.go has the rule. A [Watch] judges samples, without I/O or a clock.
 //   - sample.go reads a [Sample] from /proc, calls.go a thread's system call, and wakers.go the timers and connections.
-//   - caches.go looks for a cache that may hide a failure from the checks.
 //
 // Whatever is unknown or unreadable counts against the server, because a wrong "settled" hides a death.
 package settle

@@ -71,7 +71,7 @@ func (m *Monitor) settle(ctx context.Context, units []port.StartedUnit, left tim
 	if answer != port.Settled {
 		return answer
 	}
-	if m.HasChecks && settle.MayCache(string(m.root)) { // an answer from before the change would pass a check
+	if m.HasChecks && servers.MayCache(string(m.root)) { // an answer from before the change would pass a check
 		return port.NeedsFullWatch
 	}
 	// Only the full watch can prove that a reload does not open a file.

@@ -37,8 +37,8 @@ type Risk struct {
 // RiskOf returns nil if golem knows of no migration. installed is the package's entry in dpkg, and may be nil.
 // patterns are those of converts_data. set has the package's glyphs in this run.
 func RiskOf(w *port.World, u Update, installed *dpkg.Package, hasCheckpoint bool, patterns []string, set ...*scrolls.Glyph) *Risk {
-	known := serverOf(w, u)
-	r := &Risk{Update: u, Dir: known.data, unit: known.unit}
+	known, dir := dataAtRisk(w, u)
+	r := &Risk{Update: u, Dir: dir, unit: known.Unit}
 	changesVersion := u.From != "" && u.To != ""
 	r.UsesDbconfig = changesVersion && usesDbconfig(installed)
 	r.HasCheckpoint = changesVersion && hasCheckpoint
@@ -54,7 +54,7 @@ func RiskOf(w *port.World, u Update, installed *dpkg.Package, hasCheckpoint bool
 	if !changesVersion || hasCheckpoint || r.isDeclined {
 		return r
 	}
-	if r.Dir != "" && !known.isNotCopied {
+	if r.Dir != "" && !known.IsNotCopied {
 		r.Found = []port.DataItem{{Name: r.Dir, Path: r.Dir}}
 	}
 	if r.UsesDbconfig {

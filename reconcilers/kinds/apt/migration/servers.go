@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/port"
+	"golem/reconcilers/system/servers"
 )
 
 // Matches reports whether a package's name matches any of the space-separated patterns.
@@ -14,50 +15,23 @@ func Matches(resource, patterns string) bool {
 	return slices.ContainsFunc(strings.Fields(patterns), func(pattern string) bool { ok, _ := path.Match(pattern, name); return ok })
 }
 
-// A server has packages whose data format changes between release series, so that an older series may not read converted data.
-type server struct {
-	packages, data string
-	series         int    // the number of leading version components that identify a series
-	unit           string // for the packages that ship no unit file
-	// isNotCopied is true if golem takes no checkpoint by itself: PostgreSQL keeps its old cluster, and GitLab's servers are no units.
-	isNotCopied bool
-}
-
-var servers = []server{
-	{packages: "postgresql postgresql-[0-9] postgresql-[0-9][0-9]", data: "/var/lib/postgresql", series: 1, isNotCopied: true},
-	{packages: "mariadb-server mariadb-server-[0-9]*", data: "/var/lib/mysql", series: 2, unit: "mariadb.service"},
-	{packages: "mysql-server mysql-server-[0-9]* mysql-community-server percona-server-server*", data: "/var/lib/mysql", series: 2, unit: "mysql.service"},
-	{packages: "mariadb-server", data: "/var/lib/mariadb", series: 2}, // of installations since Debian's 11.8.6-5
-	{packages: "redis-server", data: "/var/lib/redis", series: 2},
-	{packages: "valkey-server", data: "/var/lib/valkey", series: 2},
-	{packages: "mongodb-server mongodb-org-server", data: "/var/lib/mongodb", series: 2},
-	{packages: "slapd", data: "/var/lib/ldap", series: 2, unit: "slapd.service"},
-	{packages: "rabbitmq-server", data: "/var/lib/rabbitmq", series: 2},
-	{packages: "etcd etcd-server", data: "/var/lib/etcd", series: 2},
-	{packages: "elasticsearch", data: "/var/lib/elasticsearch", series: 3},
-	{packages: "opensearch", data: "/var/lib/opensearch", series: 3},
-	{packages: "influxdb influxdb2", data: "/var/lib/influxdb", series: 2},
-	{packages: "prometheus", data: "/var/lib/prometheus", series: 1},
-	{packages: "grafana grafana-enterprise", data: "/var/lib/grafana", series: 2},
-	{packages: "clickhouse-server", data: "/var/lib/clickhouse", series: 2},
-	{packages: "gitlab-ce gitlab-ee", data: "/var/opt/gitlab", series: 2, isNotCopied: true},
-}
-
-// serverOf returns the known server whose data an update may convert, or the zero server.
-func serverOf(w *port.World, p Update) server {
-	for _, s := range servers {
-		if !Matches(p.Name, s.packages) || p.To == "" {
+// dataAtRisk returns the description of the data that an update may convert, and its directory; "" for none.
+func dataAtRisk(w *port.World, p Update) (data servers.Data, dir string) {
+	for _, s := range servers.All() {
+		if !Matches(p.Name, s.Data.Packages) || p.To == "" {
 			continue
 		}
 		// If the series is part of the name, the new server is a new package. A new PostgreSQL creates its own cluster
 		// and converts nothing.
 		isNewSeries := p.From == "" && !strings.HasPrefix(p.Name, "postgresql")
-		isNewSeries = isNewSeries || (p.From != "" && seriesOf(p.From, s.series) != seriesOf(p.To, s.series))
-		if isNewSeries && holdsData(w, s.data) {
-			return s
+		isNewSeries = isNewSeries || (p.From != "" && seriesOf(p.From, s.Data.Series) != seriesOf(p.To, s.Data.Series))
+		for dir := range strings.FieldsSeq(s.Data.Dirs) {
+			if isNewSeries && holdsData(w, dir) {
+				return s.Data, dir
+			}
 		}
 	}
-	return server{}
+	return servers.Data{}, ""
 }
 
 // seriesOf returns the first numbers of a version, without its epoch.

@@ -31,7 +31,7 @@ func TestANewSeriesOfMariaDBConvertsEitherDirectory(t *testing.T) {
 			t.Fatal(err)
 		}
 		w := port.NewWorld(h, nil)
-		if got := serverOf(w, Update{Name: "mariadb-server", From: "1:11.8.9-2", To: "1:12.3.1-1"}).data; got != dir {
+		if _, got := dataAtRisk(w, Update{Name: "mariadb-server", From: "1:11.8.9-2", To: "1:12.3.1-1"}); got != dir {
 			t.Errorf("the data in %s is looked for in %q", dir, got)
 		}
 		w.Close()

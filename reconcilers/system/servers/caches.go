@@ -1,8 +1,7 @@
-package settle
+package servers
 
 import (
 	"slices"
-	"strings"
 
 	"golem/reconcilers/host/proc"
 )
@@ -15,13 +14,8 @@ func MayCache(root string) bool {
 }
 
 func isCache(p proc.Process) bool {
-	switch p.Name() {
-	case "varnishd", "squid":
-		return true
-	case "nginx", "openresty":
-		return strings.Contains(p.Read("cmdline"), "cache manager")
-	case "apache2", "httpd":
-		return strings.Contains(p.Read("maps"), "/mod_cache.so")
-	}
-	return false
+	s := OfProcess(p.Name())
+	return s != nil && s.Caches != nil && s.Caches(p)
 }
+
+func alwaysCaches(proc.Process) bool { return true }

@@ -1,0 +1,6 @@
+package servers
+
+var _ = Add(&Server{
+	Name: "GitLab",
+	Data: Data{Dirs: "/var/opt/gitlab", Packages: "gitlab-ce gitlab-ee", Series: 2, IsNotCopied: true}, // its servers are no units
+})

@@ -1,0 +1,6 @@
+package servers
+
+var _ = Add(&Server{
+	Name: "InfluxDB",
+	Data: Data{Dirs: "/var/lib/influxdb", Packages: "influxdb influxdb2", Series: 2, ImageDirs: "/var/lib/influxdb /var/lib/influxdb2"},
+})

@@ -1,0 +1,5 @@
+package servers
+
+var _ = Add(&Server{
+	Name: "Varnish", Processes: "varnishd", Caches: alwaysCaches,
+})
