@@ -28,13 +28,10 @@ func TestADatabaseHasAPasswordSettingsAndDumpsThatStay(t *testing.T) {
 	declare(`start_settings = { max_connections = 33 }`, `settings = { work_mem = "9MB" }`)
 	m.Apply()
 	harness.Says(t, sql("SHOW work_mem"), "9MB")
-	for inputs, said := range map[string]string{
-		`settings = { work_mem = "much" }`:       `invalid value for parameter "work_mem"`,
-		`settings = { shared_buffers = "17MB" }`: "reads shared_buffers only when it starts",
-	} {
-		declare(`start_settings = { max_connections = 33 }`, inputs, machine.OneAttempt)
-		harness.Says(t, m.ApplyFails(3), said)
-	}
+	declare(`start_settings = { max_connections = 33 }`, `settings = { work_mem = "much" }`, machine.OneAttempt)
+	harness.Says(t, m.ApplyFails(3), `invalid value for parameter "work_mem"`)
+	declare(`start_settings = { max_connections = 33 }`, `settings = { shared_buffers = "17MB" }`)
+	harness.SaysAll(t, m.ApplyFails(1), `"shared_buffers"`, "goes into start_settings")
 	if m.PID(machine.ServerUnit("postgresql")) != pid {
 		t.Error("the server was started anew")
 	}

@@ -137,7 +137,9 @@ func (h serverHost) restart() {
 }
 
 // loadByHand does what golem would do unasked: a reload, or the restart of a server that has none.
-func (h serverHost) loadByHand() bool { return h.succeeds("timeout 20 systemctl reload-or-restart $UNIT") }
+func (h serverHost) loadByHand() bool {
+	return h.succeeds("timeout 20 systemctl reload-or-restart $UNIT")
+}
 
 // versionsOf returns the new text of each path of a change, in the form of change.files, but without "<" and "+".
 func (h serverHost) versionsOf(c change) map[string]string {

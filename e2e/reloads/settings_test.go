@@ -3,6 +3,7 @@ package reloads
 import (
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -127,4 +128,26 @@ func unaskedActions(t testing.TB) map[string]string {
 		actions[row[1]] = row[2]
 	}
 	return actions
+}
+
+func TestEachServerWithAnUnaskedActionHasARow(t *testing.T) {
+	const leastSettings = 20
+	actions := unaskedActions(t)
+	if len(actions) == 0 {
+		t.Fatal("docs/effect.md has no table of servers")
+	}
+	for name, action := range actions {
+		at := slices.IndexFunc(servers, func(s server) bool { return s.name == name })
+		if at < 0 {
+			t.Errorf("%s has no row", name)
+			continue
+		}
+		s := servers[at]
+		if s.source == "" || (action == "reload" && len(s.settings) < leastSettings) { // a restarted server is its own twin
+			t.Errorf("%s has %d settings, from %q", name, len(s.settings), s.source)
+		}
+		if !s.isNeverUnasked && !slices.ContainsFunc(s.trials, func(tr trial) bool { return tr.loss == "" }) {
+			t.Errorf("no trial proves that golem's %s of %s is harmless", action, name)
+		}
+	}
 }
