@@ -83,7 +83,8 @@ var _ = add(server{
 ls /var/log/caddy | grep -m1 -o '^site-'`,
 		},
 	},
-	clients: clients{quick: webClients.quick, slow: webClients.slow},
+	// The row has no stream of new connections. A reload resets those that Caddy has not accepted yet, and no setting of Caddy avoids that.
+	clients: clients{slow: webClients.slow},
 	trials: []trial{
 		{name: "in use", change: caddyNewSite},
 		{
