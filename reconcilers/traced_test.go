@@ -78,10 +78,10 @@ func TestKindsWithCacheablePlansNeverAccessFilesProgramsOrTheNetworkDirectly(t *
 }
 
 // notTraced are packages that traced kinds import and that may read as they like: the Host itself, those that only a change
-// needs, uses, which gives the trace up, and trees and upgrades, which are no traced kinds.
+// needs, uses, which gives the trace up, and trees and upgrades, which are no traced kinds. Kinds take only constants from servers.
 var notTraced = []string{
 	"host", "host/replace", "kit/fetch", "undo/watch", "system/configtest", "undo/uses", "kinds/file/recursive", "upgrade",
-	"system/sshd", "system/sockets", "system/restart", "data/checkpoint",
+	"system/sshd", "system/sockets", "system/restart", "system/servers", "data/checkpoint",
 }
 
 var tracedKind = regexp.MustCompile(`Traced:\s+true`)
