@@ -53,7 +53,7 @@ echo 'UsePAM no' >/etc/ssh/sshd_config.d/site.conf
 		{name: "in use", change: noPasswords},
 		{
 			name: "under its socket", setup: "systemctl disable --now ssh; systemctl enable --now ssh.socket", keeps: "systemctl is-active ssh",
-			change: noPasswords, loss: "restart_on",
+			change: noPasswords, loss: "A reload would end the server",
 		},
 	},
 })

@@ -98,7 +98,7 @@ func Mistyped(patterns []string) (sentences []string) {
 	for _, pattern := range patterns {
 		program, isForTests := strings.CutPrefix(pattern, "config:")
 		if isForTests && !slices.ContainsFunc(names, func(name string) bool { return Matches([]string{program}, name) }) {
-			known := strings.Join(slices.Compact(slices.Clone(names)), ", ")
+			known := strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), ", ")
 			sentences = append(sentences, fmt.Sprintf("%q in ignore_checks matches no test; there are tests for %s.", pattern, known))
 		}
 	}

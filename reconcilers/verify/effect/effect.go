@@ -165,6 +165,9 @@ func whyNotUnasked(files []Pending) string {
 		}
 		return fmt.Sprintf("golem does not know whether a reload applies the setting %q.", files[i].verdict.Setting)
 	}
+	if files[0].diesOfReload {
+		return "A reload would end the server, since its socket unit has the port."
+	}
 	if price := files[0].verdict.price; price != nil && (price.Action != reload || neededAction(files) == reload) {
 		return price.Sentences()
 	}

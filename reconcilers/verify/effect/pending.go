@@ -55,6 +55,7 @@ type Pending struct {
 	change         change // the zero value for a change of an earlier run
 	verdict        verdict
 	advisesRestart bool
+	diesOfReload   bool // the server runs under its socket unit
 	isUnreadable   bool // the obstacle is the file's permissions
 }
 

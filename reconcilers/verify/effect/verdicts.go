@@ -187,7 +187,8 @@ func (l *timeline) mayBeRefused(p Pending) bool {
 func (l *timeline) withVerdict(p Pending) Pending {
 	load := servers.OfUnit(p.Unit).Load
 	p.verdict = l.verdicts[fileOfUnit{p.Unit, p.Path}]
-	p.advisesRestart = load.Reach == servers.SomeFiles || p.verdict.Need == servers.MayNeedStart || (load.DiesUnderSocket && l.readers().hasSocket(p.Unit))
+	p.diesOfReload = load.DiesUnderSocket && l.readers().hasSocket(p.Unit)
+	p.advisesRestart = load.Reach == servers.SomeFiles || p.verdict.Need == servers.MayNeedStart || p.diesOfReload
 	if p.verdict.Need >= servers.NeedsStart {
 		p.Needs, p.Setting, p.BreaksReload = restart, p.verdict.Setting, p.verdict.Need == servers.BreaksReload
 	}

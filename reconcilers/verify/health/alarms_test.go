@@ -68,7 +68,7 @@ func TestAFailedCheckNeverQuotesAFileThatMayHoldSecrets(t *testing.T) {
 
 func TestAnUnknownTestInIgnoreChecksIsReported(t *testing.T) {
 	said := Look(t.Context(), newHost(t).w, Scope{Ignore: []string{"config:ssh", "config:ng*", "unit:x"}}).Unseen
-	if len(said) != 1 || !strings.HasPrefix(said[0], `"config:ssh" in ignore_checks matches no test; there are tests for sshd,`) {
+	if len(said) != 1 || !strings.HasPrefix(said[0], `"config:ssh" in ignore_checks matches no test; there are tests for apache, apt,`) {
 		t.Errorf("golem says %q", said)
 	}
 }

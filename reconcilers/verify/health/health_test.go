@@ -335,7 +335,7 @@ func TestACheckThatCannotRunIsReportedOnce(t *testing.T) {
 	h.remove("/run/systemd/system")
 	h.w.Host.UID = 1000
 	before := h.look(anything)
-	const want = "golem could not check units: systemd does not run this host. golem could not check config:sshd and config:sudo: that takes root."
+	const want = "golem could not check units: systemd does not run this host. golem could not check config:sudo and config:sshd: that takes root."
 	if got := strings.Join(before.Unseen, " "); got != want || h.calls != nil {
 		t.Errorf("it says %q, and ran %q", got, h.calls)
 	}
