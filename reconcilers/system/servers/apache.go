@@ -10,7 +10,7 @@ import (
 	"golem/reconcilers/system/settle"
 )
 
-var _ = Add(&Server{
+var apache = &Server{
 	Name: "Apache", Units: "apache2", Settings: "/etc/apache2/apache2.conf /etc/php/*/apache2/php.ini /etc/php/*/apache2/conf.d/*.ini",
 	Load: Load{
 		Unasked: Reload, Syntax: lineSyntax{comments: "#", signs: " ", scopeAfter: apacheSectionAfter}.read,
@@ -51,7 +51,9 @@ var _ = Add(&Server{
 	}},
 	ProgramPackages: "apache2", Processes: "apache2 httpd",
 	Caches: func(p proc.Process) bool { return strings.Contains(p.Read("maps"), "/mod_cache.so") },
-})
+}
+
+var _ = Add(apache)
 
 // apacheSectionAfter is a scopeAfter for sections like <Directory /srv>. A section's name has no slashes in the scope.
 func apacheSectionAfter(scope, line string) (next string, isHeading bool) {

@@ -12,7 +12,7 @@ import (
 var bindSyntax = blockSyntax{hasSlashComments: true}.read
 
 // Bind also has the directories in which golem looks for zones.
-var Bind = Add(&Server{
+var Bind = &Server{
 	Name: "BIND", Units: "named", Packages: "bind9", Settings: "/etc/bind/named.conf /etc/named.conf",
 	RelativeTo: "/var/cache/bind /var/lib/bind /var/named", Loads: pattern.Of(`\bfile\s+"`), ReadsAsUser: true,
 	Load: Load{
@@ -39,7 +39,9 @@ var Bind = Add(&Server{
 		Tolerated: pattern.Of(`(?m)^(dns_\w+: .*|zone \S+: .*(?:failed: |has no|has 0|not loaded).*)`),
 	}},
 	ProgramPackages: "bind9",
-})
+}
+
+var _ = Add(Bind)
 
 // bindQueryCategory returns the logging category "queries" if a change adds or removes it, since that is the default of querylog.
 func bindQueryCategory(c *Change) ([]Setting, error) {

@@ -10,7 +10,7 @@ import (
 	"golem/reconcilers/system/settle"
 )
 
-var _ = Add(&Server{
+var caddy = &Server{
 	Name: "Caddy", Units: "caddy", Settings: "/etc/caddy/Caddyfile",
 	Load: Load{
 		Unasked: Reload, Syntax: caddySyntax,
@@ -38,7 +38,9 @@ var _ = Add(&Server{
 		Fatal: pattern.Of(`(?m)^Error: (.*)`),
 	}},
 	ProgramPackages: "caddy",
-})
+}
+
+var _ = Add(caddy)
 
 // caddyGlobal is the scope of the global options, whose block has no head.
 const caddyGlobal = "(global)"

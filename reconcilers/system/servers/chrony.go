@@ -1,6 +1,8 @@
 package servers
 
-var _ = Add(&Server{
+var chrony = &Server{
 	Name: "chrony", Units: "chrony", Settings: "/etc/chrony/chrony.conf",
 	Load: Load{Reach: NoSettings},
-})
+}
+
+var _ = Add(chrony)

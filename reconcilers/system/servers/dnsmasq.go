@@ -2,7 +2,7 @@ package servers
 
 import "golem/reconcilers/system/settle"
 
-var _ = Add(&Server{
+var dnsmasq = &Server{
 	Name: "dnsmasq", Units: "dnsmasq", Settings: "/etc/dnsmasq.conf /etc/dnsmasq.d/*",
 	Load:   Load{Reach: NoSettings},
 	AtRest: settle.Server{Program: "dnsmasq"},
@@ -11,4 +11,6 @@ var _ = Add(&Server{
 		Unit: "dnsmasq.service", Reads: "/etc/dnsmasq.conf /etc/dnsmasq.d", Unable: []string{"cannot access directory /etc/dnsmasq.d"},
 	}},
 	ProgramPackages: "dnsmasq",
-})
+}
+
+var _ = Add(dnsmasq)

@@ -8,7 +8,7 @@ import (
 )
 
 // Dovecot renames a mail at each change of its flags, so a backup stops it, although it has no Data.
-var Dovecot = Add(&Server{
+var Dovecot = &Server{
 	Name: "Dovecot", Units: "dovecot", Packages: "dovecot-*", Settings: "/etc/dovecot/dovecot.conf",
 	// A reload replaces each process except the master and anvil (sig_settings_reload in src/master/main.c).
 	Load: Load{
@@ -27,7 +27,9 @@ var Dovecot = Add(&Server{
 		Server: "dovecot", Options: "-c",
 	}},
 	ProgramPackages: "dovecot-core", Processes: "dovecot",
-})
+}
+
+var _ = Add(Dovecot)
 
 // dovecotSyntax also reads a setting without spaces around its "=".
 func dovecotSyntax(file, text string) Settings {

@@ -1,6 +1,8 @@
 package servers
 
-var _ = Add(&Server{
+var etcd = &Server{
 	Name: "etcd",
 	Data: Data{Dirs: "/var/lib/etcd", Packages: "etcd etcd-server", Series: 2},
-})
+}
+
+var _ = Add(etcd)

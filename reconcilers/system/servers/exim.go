@@ -2,7 +2,7 @@ package servers
 
 import "golem/internal/pattern"
 
-var _ = Add(&Server{
+var exim = &Server{
 	Name: "Exim", Units: "exim4", Packages: "exim4*", Settings: "/etc/exim4/exim4.conf* /etc/exim4/update-exim4.conf.conf /etc/exim4/conf.d/*/*",
 	ReadsCertificatesPerClient: true,
 	// On SIGHUP the daemon closes its sockets and executes itself anew (src/daemon.c), so it reads each setting. Sessions go on.
@@ -17,7 +17,9 @@ var _ = Add(&Server{
 		},
 		{Name: "exim", Each: "/etc/exim4/exim4.conf", Command: "/usr/sbin/exim4 -bV", Unit: "exim4.service", Reads: "/etc/exim4", Fatal: eximError},
 	},
-})
+}
+
+var _ = Add(exim)
 
 // eximError captures Exim's error without its location, which is usually a line of a generated file.
 var eximError = pattern.Of(`Exim configuration error.*:\n(.*)`)

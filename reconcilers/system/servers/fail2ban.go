@@ -8,7 +8,7 @@ import (
 	"golem/internal/pattern"
 )
 
-var _ = Add(&Server{
+var fail2ban = &Server{
 	Name: "Fail2ban", Units: "fail2ban",
 	// jail.conf(5) has the order. jail.conf includes the paths.
 	Settings: "/etc/fail2ban/fail2ban.conf /etc/fail2ban/fail2ban.d/*.conf /etc/fail2ban/fail2ban.local /etc/fail2ban/fail2ban.d/*.local " +
@@ -37,7 +37,9 @@ var _ = Add(&Server{
 		Server: "fail2ban-server", Options: "-c", Fatal: pattern.Of(`(Failed during configuration: .*)`), Tolerated: pattern.Of(`ERROR +(.*)`),
 		ShippedFault: "any log file for sshd jail", // on Debian 12 without rsyslog
 	}},
-})
+}
+
+var _ = Add(fail2ban)
 
 // fail2banSyntax reads the format of Python's configparser, in which a deeper indentation continues a value. A scope begins with
 // the part of the settings that the file belongs to: "server", "jail", "filter.d/NAME" or "action.d/NAME".

@@ -18,7 +18,7 @@ import (
 	"golem/reconcilers/host/rootfs"
 )
 
-var _ = Add(&Server{
+var haproxy = &Server{
 	Name: "HAProxy", Units: "haproxy", Settings: "/etc/haproxy/haproxy.cfg", Loads: pattern.Of(`errorfile|lua-load|\s-f\s|\bmap\w*\(`),
 	// A reload starts a new worker from the files. That inherits the listening sockets and the master's environment, and nothing else.
 	Load: Load{
@@ -50,7 +50,9 @@ var _ = Add(&Server{
 		Flags: "-W -Ws -dr -dW", Reads: "/etc/haproxy /etc/default/haproxy", Harmless: []string{"Configuration file has no error"},
 	}},
 	ProgramPackages: "haproxy",
-})
+}
+
+var _ = Add(haproxy)
 
 var haproxySection = pattern.Of(`^(global|defaults|frontend|backend|listen|peers|resolvers|userlist|mailers|cache|program|ring|` +
 	`http-errors|fcgi-app|log-forward|crt-store|traces)( \S+|$)`)

@@ -4,7 +4,7 @@ import (
 	"golem/internal/pattern"
 )
 
-var _ = Add(&Server{
+var lighttpd = &Server{
 	Name: "lighttpd", Units: "lighttpd", Settings: "/etc/lighttpd/lighttpd.conf",
 	Load: Load{Reach: SomeFiles},
 	Tests: []ConfigTest{{
@@ -13,4 +13,6 @@ var _ = Add(&Server{
 		Fatal: pattern.Of(`\.c\.\d+\) (source: .*|.*\s*\z)`),
 	}},
 	ProgramPackages: "lighttpd",
-})
+}
+
+var _ = Add(lighttpd)

@@ -4,7 +4,7 @@ import (
 	"syscall"
 )
 
-var _ = Add(&Server{
+var mariadb = &Server{
 	Name: "MariaDB", Units: "mariadb", Packages: "mariadb-server*", Settings: "/etc/mysql/my.cnf /etc/my.cnf",
 	Load:      Load{Reach: NoSettings},
 	Processes: "mariadbd mysqld",
@@ -13,4 +13,6 @@ var _ = Add(&Server{
 		Packages: "mariadb-server mariadb-server-[0-9]*", Series: 2, Unit: "mariadb.service",
 		Marks: "ibdata1", StopSignal: syscall.SIGTERM, Images: "mariadb", ImageDirs: "/var/lib/mysql /var/lib/mariadb /bitnami/mariadb",
 	},
-})
+}
+
+var _ = Add(mariadb)

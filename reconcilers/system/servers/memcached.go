@@ -1,7 +1,9 @@
 package servers
 
-var _ = Add(&Server{
+var memcached = &Server{
 	Name: "memcached", Units: "memcached", Settings: "/etc/memcached.conf",
 	Load:            Load{Reach: NoSettings},
 	ProgramPackages: "memcached",
-})
+}
+
+var _ = Add(memcached)

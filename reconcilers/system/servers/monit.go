@@ -6,7 +6,7 @@ import (
 	"golem/internal/pattern"
 )
 
-var _ = Add(&Server{
+var monit = &Server{
 	Name: "Monit", Units: "monit", Settings: "/etc/monit/monitrc",
 	// A reload stops the web server, saves the services' states, and parses all files anew (do_reinit in src/monit.c).
 	Load: Load{
@@ -27,7 +27,9 @@ var _ = Add(&Server{
 		}},
 	},
 	Log: Log{Skips: pattern.Of(`http server -- cannot bind`)},
-})
+}
+
+var _ = Add(monit)
 
 // monitSyntax reads the statements that begin with "set" or "check", which is their scope. Ends of lines mean nothing to Monit.
 func monitSyntax(_, text string) (all Settings) {

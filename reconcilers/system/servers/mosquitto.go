@@ -7,7 +7,7 @@ import (
 )
 
 //nolint:misspell // mosquitto is a package
-var _ = Add(&Server{
+var mosquitto = &Server{
 	Name: "Mosquitto", Units: "mosquitto", Settings: "/etc/mosquitto/mosquitto.conf", Loads: pattern.Of(`^\s*(password|acl|psk)_file\s`),
 	Load: Load{
 		Unasked: Reload, Reach: SomeSettings, Syntax: lineSyntax{comments: "#", signs: " ", scopeAfter: listenerOrBridgeAfter}.read,
@@ -35,7 +35,9 @@ var _ = Add(&Server{
 			"message_size_limit persistence* persistent_client_expiration queue_qos0_messages sys_interval upgrade_outgoing_qos",
 	},
 	Log: Log{Refuses: pattern.Of(`error found at`), Skips: pattern.Of(`error opening (password|acl) file`)},
-})
+}
+
+var _ = Add(mosquitto)
 
 const mosquittoAccess = "acl_file password_file psk_file allow_anonymous allow_zero_length_clientid auto_id_prefix"
 

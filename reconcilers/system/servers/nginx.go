@@ -11,7 +11,7 @@ import (
 	"golem/reconcilers/system/settle"
 )
 
-var _ = Add(&Server{
+var nginx = &Server{
 	Name: "nginx", Units: "nginx", Packages: "nginx*", Settings: "/etc/nginx/nginx.conf",
 	Load: Load{
 		Unasked: Reload, BlocksHangUp: true, Syntax: blockSyntax{}.read,
@@ -48,7 +48,9 @@ var _ = Add(&Server{
 	}},
 	ProgramPackages: "nginx", Processes: "nginx openresty",
 	Caches: func(p proc.Process) bool { return strings.Contains(p.Read("cmdline"), "cache manager") },
-})
+}
+
+var _ = Add(nginx)
 
 // nginxListen returns the address and the options of a `listen` for TCP.
 func nginxListen(s Setting) (address tcpAddress, options []string, isTCP bool) {

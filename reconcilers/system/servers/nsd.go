@@ -2,7 +2,9 @@ package servers
 
 import "golem/internal/pattern"
 
-var _ = Add(&Server{
+var nsd = &Server{
 	Name: "NSD", Units: "nsd", Settings: "/etc/nsd/nsd.conf", Loads: pattern.Of(`^\s*zonefile:`),
 	Load: Load{Reach: SomeFiles},
-})
+}
+
+var _ = Add(nsd)

@@ -1,6 +1,8 @@
 package servers
 
-var _ = Add(&Server{
+var opensearch = &Server{
 	Name: "OpenSearch",
 	Data: Data{Dirs: "/var/lib/opensearch", Packages: "opensearch", Series: 3},
-})
+}
+
+var _ = Add(opensearch)

@@ -16,7 +16,7 @@ const pgbouncerNoReload = "disable_pqexec job_name listen_addr listen_backlog li
 // pgbouncerWithoutDefault has the settings without a default in src/main.c. A reload resets only the others before it reads the file.
 const pgbouncerWithoutDefault = "auth_dbname auth_file auth_ident_file auth_user conffile verbose"
 
-var _ = Add(&Server{
+var pgbouncer = &Server{
 	Name: "PgBouncer", Units: "pgbouncer", Settings: "/etc/pgbouncer/pgbouncer.ini", Loads: pattern.Of(`^\s*auth_(hba_|ident_)?file\b`),
 	HasSemicolonComments: true,
 	Load: Load{
@@ -48,7 +48,9 @@ var _ = Add(&Server{
 		},
 	},
 	Log: Log{Refuses: pattern.Of(`config file loading failed`)},
-})
+}
+
+var _ = Add(pgbouncer)
 
 // pgbouncerOwn returns the settings of the section [pgbouncer]. An included file needs no heading.
 func pgbouncerOwn(all Settings) Settings { return all.Named("pgbouncer:* :*") }

@@ -6,7 +6,7 @@ import (
 	"golem/reconcilers/system/settle"
 )
 
-var _ = Add(&Server{
+var phpFPM = &Server{
 	Name: "PHP-FPM", Units: "php*-fpm",
 	Settings:             "/etc/php/VERSION/fpm/php-fpm.conf /etc/php/VERSION/fpm/php.ini /etc/php/VERSION/fpm/conf.d/*.ini",
 	HasSemicolonComments: true,
@@ -41,7 +41,9 @@ var _ = Add(&Server{
 		Name: "php-fpm", Each: "/etc/php/*/fpm", Command: "/usr/sbin/php-fpm$1 --test --nodaemonize --force-stderr", Unit: "php$1-fpm.service",
 		Options: "--fpm-config -y -c", Reads: "/etc/php/$1/fpm", Creates: "/var/log/php$1-fpm.log",
 	}},
-})
+}
+
+var _ = Add(phpFPM)
 
 // phpAddress returns the address in a pool's `listen`.
 func phpAddress(listen Setting) string {

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-var _ = Add(&Server{
+var postfix = &Server{
 	Name: "Postfix", Units: "postfix", Settings: "/etc/postfix/main.cf /etc/postfix/master.cf",
 	// A reload replaces each process except the master, once it has served its client (master(8), SIGHUP).
 	Load: Load{
@@ -38,7 +38,9 @@ var _ = Add(&Server{
 		{Name: "postfix", Each: "/etc/postfix/main.cf", Command: "/usr/sbin/postmap -q x static:x", Unit: "postfix.service", Reads: "/etc/postfix"},
 	},
 	ProgramPackages: "postfix",
-})
+}
+
+var _ = Add(postfix)
 
 // postfixSyntax gives a service of master.cf its type as the scope, after "master/".
 func postfixSyntax(file, text string) Settings {

@@ -21,7 +21,7 @@ import (
 	"golem/reconcilers/system/settle"
 )
 
-var _ = Add(&Server{
+var postgresql = &Server{
 	Name: "PostgreSQL", Units: "postgresql", Packages: "postgresql*", Settings: "/etc/postgresql/*/*/postgresql.conf /etc/postgresql/*/*/pg_[hi]*.conf",
 	Load: Load{
 		Unasked: Reload, Reach: SomeSettings, Syntax: postgresSyntax,
@@ -52,7 +52,9 @@ var _ = Add(&Server{
 		Marks:       "PG_VERSION", StopSignal: syscall.SIGINT,
 		Images: "postgres postgresql postgis pgvector timescaledb", ImageDirs: "/var/lib/postgresql /bitnami/postgresql",
 	},
-})
+}
+
+var _ = Add(postgresql)
 
 // postgresLine captures the name and the value of a setting. It matches no rule of pg_hba.conf or pg_ident.conf, which have more words.
 var postgresLine = pattern.Of(`^\s*([A-Za-z_][\w.$]*)(?:\s*=\s*|\s+|\b)('(?:[^'\\]|\\.|'')*'|[^\s#'=]+)\s*(?:#.*\s*)?$`)

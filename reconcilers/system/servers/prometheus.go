@@ -15,7 +15,7 @@ var prometheusLog = Log{Refuses: pattern.Of(`error reloading config|loading conf
 // manual. They read the file of --web.config.file for each request, but choose their protocols at their start.
 var prometheusStarts = []Start{{What: "turning TLS or HTTP/2 on or off", Names: "tls_server_config http2"}}
 
-var _ = Add(&Server{
+var prometheus = &Server{
 	Name: "Prometheus", Units: "prometheus", Settings: "/etc/prometheus/prometheus.yml", Loads: pattern.Of(`^\s*(-|rule_files:).*(rule|alert)`),
 	ReadsCertificatesPerClient: true,
 	Load: Load{
@@ -40,7 +40,9 @@ var _ = Add(&Server{
 		Fatal: pattern.Of(`FAILED: (parsing YAML .*\n?.*)`), Tolerated: pattern.Of(`FAILED:\s+(.*\n?.*)`),
 	}},
 	Data: Data{Dirs: "/var/lib/prometheus", Packages: "prometheus", Series: 1},
-})
+}
+
+var _ = Add(prometheus)
 
 // prometheusSyntax is a Syntax that returns only the settings that a rule names.
 func prometheusSyntax(_, text string) (all Settings) {

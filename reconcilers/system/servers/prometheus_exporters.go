@@ -1,6 +1,8 @@
 package servers
 
 // A reload ends some exporters.
-var _ = Add(&Server{
+var prometheusExporters = &Server{
 	Name: "the exporters of Prometheus", Units: "prometheus*", Log: prometheusLog,
-})
+}
+
+var _ = Add(prometheusExporters)

@@ -4,7 +4,7 @@ import (
 	"syscall"
 )
 
-var _ = Add(&Server{
+var redis = &Server{
 	Name: "Redis", Units: "redis-server", Settings: "/etc/redis/redis.conf",
 	Load:      Load{Reach: NoSettings},
 	Processes: "redis-server keydb-server",
@@ -12,4 +12,6 @@ var _ = Add(&Server{
 		Dirs: "/var/lib/redis", Packages: "redis-server", Series: 2,
 		Marks: "dump.rdb appendonly.aof appendonlydir", StopSignal: syscall.SIGTERM, IsInMemory: true, Images: "redis keydb",
 	},
-})
+}
+
+var _ = Add(redis)

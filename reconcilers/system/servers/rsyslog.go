@@ -8,7 +8,7 @@ import (
 )
 
 // rsyslogd(8): SIGHUP only closes its files. During a restart, systemd's syslog.socket keeps the messages of local programs.
-var _ = Add(&Server{
+var rsyslog = &Server{
 	Name: "rsyslog", Units: "rsyslog", Settings: "/etc/rsyslog.conf",
 	Load: Load{
 		Unasked: Restart, Reach: NoSettings, Syntax: rsyslogInputs,
@@ -18,7 +18,9 @@ var _ = Add(&Server{
 		Name: "rsyslog", Command: "/usr/sbin/rsyslogd -N1", Unit: "rsyslog.service", Options: "-f", Reads: "/etc/rsyslog.conf /etc/rsyslog.d",
 		Tolerated: pattern.Of(`rsyslogd: (.*) \[v\d`),
 	}},
-})
+}
+
+var _ = Add(rsyslog)
 
 var (
 	// rsyslogInput captures the module of an input, or the old directive that opens a port.

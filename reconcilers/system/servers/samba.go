@@ -7,7 +7,7 @@ import (
 	"golem/internal/pattern"
 )
 
-var _ = Add(&Server{
+var samba = &Server{
 	Name: "Samba", Units: "smbd", Packages: "samba", Settings: "/etc/samba/smb.conf", HasSemicolonComments: true,
 	Load: Load{
 		Unasked: Reload, Reach: SomeSettings, Syntax: iniSyntax,
@@ -46,7 +46,9 @@ var _ = Add(&Server{
 		Harmless: []string{"Loaded services file OK"}, // smbd starts in spite of testparm's later findings
 	}},
 	ProgramPackages: "samba",
-})
+}
+
+var _ = Add(samba)
 
 // isSambaDefault reports whether a line is one of those that many files have, although it only repeats a default.
 func isSambaDefault(s Setting) bool {

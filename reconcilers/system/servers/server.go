@@ -71,6 +71,7 @@ type Log struct {
 var all []*Server
 
 // Add puts a server into the list while the program starts. Each description calls it, so that a new server needs no line in another file.
+// A description is a variable of its own, which the linker lays out. A literal in this call would be allocated at each start.
 func Add(s *Server) *Server {
 	all = append(all, s)
 	return s

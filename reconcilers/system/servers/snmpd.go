@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-var _ = Add(&Server{
+var snmpd = &Server{
 	Name: "snmpd", Units: "snmpd", Settings: "/etc/snmp/snmpd.conf /etc/snmp/snmpd.local.conf /usr/share/snmp/snmpd.conf",
 	// snmpd.conf(5) marks none. A reload calls each directive's handler again (update_config in agent/agent_read_config.c).
 	Load: Load{
@@ -23,7 +23,9 @@ var _ = Add(&Server{
 			"exec sh extend* execfix pass pass_persist proxy ignoredisk ignoremount " + snmpdValues,
 		Costs: []Cost{{Loss: "forgets the table rows that a manager has created", While: "somebody has write access", Applies: grantsSNMPWrites}},
 	},
-})
+}
+
+var _ = Add(snmpd)
 
 // snmpdValues are the directives whose handlers set a value, and never reset it.
 const snmpdValues = "sysdescr syslocation syscontact sysname sysservices sysobjectid authtrapenable maxgetbulk* dontlogtcpwrappersconnects " +

@@ -7,7 +7,7 @@ import (
 	"golem/internal/pattern"
 )
 
-var _ = Add(&Server{
+var squid = &Server{
 	Name: "Squid", Units: "squid", Settings: "/etc/squid/squid.conf", Loads: pattern.Of(`^\s*acl\s`),
 	Load: Load{
 		Unasked: Reload, Reach: SomeSettings, Syntax: wordSyntax,
@@ -40,7 +40,9 @@ var _ = Add(&Server{
 		Tolerated: pattern.Of(`(\S+ unrecognized: .*|ERROR: Can not open file .*)`),
 	}},
 	Processes: "squid", Caches: alwaysCaches,
-})
+}
+
+var _ = Add(squid)
 
 // squidChangedStores returns the changes of `cache_dir`, except those of the size and options of a store with one file for each object.
 func squidChangedStores(c *Change) ([]Setting, error) {

@@ -2,7 +2,7 @@ package servers
 
 import "golem/reconcilers/system/settle"
 
-var _ = Add(&Server{
+var sshd = &Server{
 	Name: "sshd", Units: "ssh sshd", Packages: "openssh-server", Settings: "/etc/ssh/sshd_config",
 	// On SIGHUP sshd executes itself anew (sshd(8)), so it reads each setting. Logins stay. Its port is closed for some
 	// milliseconds, which no setting avoids. Under ssh.socket the new process cannot bind the port, and exits.
@@ -13,4 +13,6 @@ var _ = Add(&Server{
 		Reads:    "/etc/ssh /etc/default/ssh /etc/sysconfig/sshd",
 		Harmless: []string{"Missing privilege separation directory"}, // sshd tests this last; its unit creates the directory
 	}},
-})
+}
+
+var _ = Add(sshd)

@@ -1,7 +1,9 @@
 package servers
 
 // A reload restarts all of Supervisor's programs.
-var _ = Add(&Server{
+var supervisor = &Server{
 	Name: "Supervisor", Units: "supervisor", Settings: "/etc/supervisor/supervisord.conf",
 	Load: Load{Reach: SomeFiles},
-})
+}
+
+var _ = Add(supervisor)

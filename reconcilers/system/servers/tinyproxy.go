@@ -2,7 +2,9 @@ package servers
 
 import "golem/internal/pattern"
 
-var _ = Add(&Server{
+var tinyproxy = &Server{
 	Name: "Tinyproxy", Units: "tinyproxy", Settings: "/etc/tinyproxy/tinyproxy.conf", Loads: pattern.Of(`(?i)^\s*filter\s`),
 	Load: Load{Reach: SomeFiles},
-})
+}
+
+var _ = Add(tinyproxy)

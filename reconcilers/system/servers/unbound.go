@@ -17,7 +17,7 @@ import (
 // A reload builds the whole server anew, apart from what perform_setup in daemon/unbound.c and daemon_open_shared_ports in
 // daemon/daemon.c have set up as root. It also drops the queries that wait for another server, and closes TCP connections. No
 // setting avoids that, and a resolver's clients ask again.
-var _ = Add(&Server{
+var unbound = &Server{
 	Name: "Unbound", Units: "unbound", Settings: "/etc/unbound/unbound.conf", Loads: pattern.Of(`^\s*(zonefile|root-hints):`),
 	Load: Load{
 		Unasked: Reload, Reach: SomeSettings, Syntax: unboundSyntax,
@@ -60,7 +60,9 @@ var _ = Add(&Server{
 		Harmless: []string{"/var/lib/unbound/root.key: No such file"}, // its unit creates the file
 	}},
 	ProgramPackages: "unbound",
-})
+}
+
+var _ = Add(unbound)
 
 var unboundClauses = strings.Fields("server remote-control forward-zone stub-zone auth-zone view rpz python dynlib dnstap dnscrypt cachedb ipset")
 

@@ -4,7 +4,7 @@ import (
 	"syscall"
 )
 
-var _ = Add(&Server{
+var valkey = &Server{
 	Name: "Valkey", Units: "valkey-server", Settings: "/etc/valkey/valkey.conf",
 	Load:      Load{Reach: NoSettings},
 	Processes: "valkey-server",
@@ -12,4 +12,6 @@ var _ = Add(&Server{
 		Dirs: "/var/lib/valkey", Packages: "valkey-server", Series: 2,
 		Marks: "dump.rdb appendonly.aof appendonlydir", StopSignal: syscall.SIGTERM, IsInMemory: true, Images: "valkey",
 	},
-})
+}
+
+var _ = Add(valkey)

@@ -1,5 +1,7 @@
 package servers
 
-var _ = Add(&Server{
+var varnish = &Server{
 	Name: "Varnish", Processes: "varnishd", Caches: alwaysCaches,
-})
+}
+
+var _ = Add(varnish)

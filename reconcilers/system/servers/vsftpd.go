@@ -1,6 +1,8 @@
 package servers
 
-var _ = Add(&Server{
+var vsftpd = &Server{
 	Name: "vsftpd", Units: "vsftpd", Settings: "/etc/vsftpd.conf",
 	Load: Load{Reach: SomeFiles},
-})
+}
+
+var _ = Add(vsftpd)
