@@ -172,7 +172,7 @@ func TestLawAChangeOfADescribedServerIsInEffectOrRefusedAndNoClientPays(t *testi
 			if c.isCorrect() || !plan.IsRefusal(err) {
 				t.Fatalf("a correct scroll is refused: %v", err)
 			}
-			met.refusesACost = strings.Contains(err.Error(), "drops its clients while it lacks drain")
+			met.refusesACost = strings.Contains(err.Error(), "drops its clients, since it lacks drain")
 			met.refusesADoubt = strings.Contains(err.Error(), `whether a reload applies the setting "exotic"`)
 			return
 		}

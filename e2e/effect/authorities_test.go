@@ -17,6 +17,7 @@ const (
 // makeAuthorities leaves the host with the one authority 0, which makes each update quick.
 const makeAuthorities = `: >/etc/ca-certificates.conf; find /etc/ssl/certs -type l -delete
 cd /root; for n in 0 1 2; do openssl req -x509 -newkey ed25519 -nodes -subj /CN=office$n -keyout key -out $n.crt; done
+sed -i '1s/^/\xef\xbb\xbf/; s/$/\r/' 2.crt # as Notepad saves it
 cp 0.crt /usr/local/share/ca-certificates/; update-ca-certificates`
 
 func TestTheStoreOfAuthorities(t *testing.T) {

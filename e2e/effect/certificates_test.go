@@ -63,13 +63,12 @@ func TestServersWithCertificates(t *testing.T) {
 	apply(m, 0).warns()
 	serve("old")
 
-	// Postfix logs that a reload ignores inet_interfaces.
+	// A reload of Postfix ignores inet_interfaces.
 	const mainCf = "/etc/postfix/main.cf"
 	setting := fmt.Sprintf("entry \"interfaces\" {\npath = %q\nkey = \"inet_interfaces\"\nvalue = \"loopback-only\"\n}", mainCf)
 	m.Sh("rm -r /var/lib/golem")
 	declare(m, `stays_up = "3s"`, setting, `service "postfix" { reload_on = ["entry:`+mainCf+`"] }`)
-	harness.Says(t, apply(m, 3).warns("stop and start Postfix").text, "restart_on = ")
-	failingStatus(m).warns("systemctl restart postfix")
+	refused(m, `"inet_interfaces" only at a restart`, `restart_on = ["entry:`+mainCf+`:inet_interfaces"]`)
 	harness.Says(t, m.Must("ss", "-Hltn", "sport", "25"), "0.0.0.0:25")
 	declare(m, noWatch, setting, `service "postfix" { restart_on = ["entry:`+mainCf+`"] }`)
 	apply(m, 0).warns()

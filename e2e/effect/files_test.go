@@ -243,11 +243,14 @@ func testAdvice(_ *testing.T, m *machine.Machine) {
 	m.Unit("door.service", "[Service]\nExecStart=/bin/true\n")
 	m.Unit("door.socket", "[Socket]\nListenStream=7001\n")
 	m.Must("systemctl", "start", "door.socket")
+	door := file("/etc/systemd/system/door.socket.d/a.conf", "[Socket]\nListenStream=\nListenStream=7002\n")
+	declare(m, noWatch, door)
+	door += "\n" + refused(m, "the socket may listen nowhere")
 	declare(m, noWatch, file(handled, "# 1"), file(foreign, "# 1"), block,
 		fmt.Sprintf("command \"load\" {\n run = [\"true\", \"reload\"]\n triggered_by = [\"file:%s\"]\n}", handled),
-		file("/etc/systemd/system/handled.service.d/a.conf", "# why\n[Unit]\nAfter=network.target\n[Service]\nRestart=always\n"),
-		file("/etc/systemd/system/door.socket.d/a.conf", "[Socket]\nListenStream=\nListenStream=7002\n"))
-	apply(m, 3).warns("until restarted")
+		file("/etc/systemd/system/handled.service.d/a.conf", "# why\n[Unit]\nAfter=network.target\n[Service]\nRestart=always\n"), door)
+	apply(m, 0).warns()
+	harness.Says(m.T, m.Must("ss", "-Hltn"), ":7002")
 }
 
 func testTryAndOn(t *testing.T, m *machine.Machine) {

@@ -40,18 +40,20 @@ pg_createcluster --locale=%[1]s.%[2]s %[3]s main -- --no-sync; systemctl start %
 	speak("ru_RU", "KOI8-R")
 	isUndone(machine.NoWatch, "не была перезагружена")
 
-	// A client's error names the changed file, and fails nothing. A setting that needs a restart is named.
+	// A client's error names the changed file, and fails nothing. A setting that needs a restart is named. Only the log tells that of an
+	// option for developers, if golem cannot log in.
 	speak("fr_FR", "UTF-8")
-	visit := fmt.Sprintf(`runuser -u postgres -- psql -c "LOAD '%s'" || true`, conf)
-	m.Declare(machine.NoWatch + file(conf, "work_mem = 8MB\nmax_connections = 77\n") + trigger + fmt.Sprintf(`check "command" { run = ["sh", "-c", %q] }`, visit))
+	m.Sh("sed -i '1i local postgres all reject' " + dir + "/pg_hba.conf; systemctl restart " + unit)
+	visit := fmt.Sprintf(`runuser -u postgres -- psql -d template1 -c "LOAD '%s'" || true`, conf)
+	m.Declare(machine.NoWatch + file(conf, "work_mem = 8MB\nignore_invalid_pages = on\n") + trigger + fmt.Sprintf(`check "command" { run = ["sh", "-c", %q] }`, visit))
 	apply(m, 3).warns("needs a restart")
-	if got := m.SQL("postgresql", "postgres", "SHOW work_mem"); got != "8MB" {
+	if got := m.SQL("postgresql", "template1", "SHOW work_mem"); got != "8MB" {
 		t.Errorf("work_mem is %s", got)
 	}
 
 	// The reload has taken a part of the file, so its undo needs a reload, too.
 	m.Destroy()
-	if got := m.SQL("postgresql", "postgres", "SHOW work_mem"); got != "4MB" {
+	if got := m.SQL("postgresql", "template1", "SHOW work_mem"); got != "4MB" {
 		t.Errorf("after the destroy, work_mem is %s", got)
 	}
 	status(m).warns()

@@ -181,7 +181,8 @@ func postfixReloadFails(t *testing.T, m *machine.Machine) {
 	if m.Active(unit) != "active" { // since Debian 13 the main instance is postfix.service itself
 		unit = "postfix.service"
 	}
-	m.Declare(unitsAlone + `file "/etc/postfix/main.cf" { content = "no equals sign\n" }` + "\n" + service)
+	m.Write(machine.Site+"/main.cf", m.Read("/etc/postfix/main.cf")+"no equals sign\n")
+	m.Declare(unitsAlone + `file "/etc/postfix/main.cf" { source = "main.cf" }` + "\n" + service)
 	failsCleanly(t, m, "missing '=' after attribute name", "reload "+unit+": it failed")
 	m.Works("after the rollback")
 	m.Declare(unitsAlone + service)

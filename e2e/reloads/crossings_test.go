@@ -81,7 +81,7 @@ ssh-keyscan 127.0.0.1 >/root/.ssh/known_hosts`)
 
 func TestASettingThatNeedsAStartIsFoundInADownloadAndBesideAWrittenReload(t *testing.T) {
 	t.Parallel()
-	h := boot(t, rowOf("PostgreSQL"))
+	h := boot(t, rowOf("PostgreSQL"), "systemctl start postgresql")
 	file := h.fill("/etc/postgresql/VERSION/main/conf.d/limits.conf")
 	const limit, ask = "max_connections = 150\n", `runuser -u postgres -- psql -Atc 'select pg_postmaster_start_time()' -c 'show max_connections'`
 	before := h.must(ask)
@@ -98,4 +98,36 @@ func TestASettingThatNeedsAStartIsFoundInADownloadAndBesideAWrittenReload(t *tes
 	h.Declare(download + fmt.Sprintf("service \"postgresql\" { restart_on = [%q] }\n", file))
 	h.Apply()
 	harness.Says(t, h.must(ask), "\n150\n")
+}
+
+func TestOnlyTheEntryThatNeedsAStartRestartsTheServerOrWaitsForIt(t *testing.T) {
+	t.Parallel()
+	h := boot(t, rowOf("PostgreSQL"))
+	entry := func(name, value string) string {
+		return h.fill(fmt.Sprintf("entry %q {\n path = \"/etc/postgresql/VERSION/main/postgresql.conf\"\n key = %[1]q\n value = %q\n}\n", name, value))
+	}
+	ask := func(query string) string { return h.must(`cd /; runuser -u postgres -- psql -Atc "` + query + `"`) }
+	const startTime = "select pg_postmaster_start_time()"
+	buffers := entry("shared_buffers", "64MB")
+	refusal := h.apply(entry("work_mem", "32MB") + buffers)
+	harness.Says(t, refusal, `in entry "shared_buffers"`)
+	h.applyCured(entry("work_mem", "32MB")+buffers, refusal)
+	started := ask(startTime)
+	h.applyCured(entry("work_mem", "48MB")+buffers, refusal)
+
+	// The entry leaves, and its old value waits for a start. That holds up no other change, and none hides it.
+	h.Declare(entry("work_mem", "20MB"))
+	harness.SaysAll(t, oneLine(h.Apply().Stdout), "Not in effect", `"shared_buffers"`)
+	harness.Says(t, ask("show work_mem"), "20MB")
+	rule := h.fill(`line "/etc/postgresql/VERSION/main/pg_hba.conf" { line = "host all app 10.0.0.0/8 scram-sha-256" }`)
+	if refusal := h.apply(entry("work_mem", "21MB") + rule); refusal != "" {
+		t.Fatal(refusal)
+	}
+	harness.Says(t, ask("show work_mem"), "21MB")
+	harness.Says(t, oneLine(h.Golem(3, "status").Stdout), `"shared_buffers"`)
+	if ask(startTime) != started {
+		t.Error("the server was restarted")
+	}
+	h.restart()
+	h.Golem(0, "status")
 }

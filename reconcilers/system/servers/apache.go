@@ -33,7 +33,7 @@ var apache = &Server{
 		},
 		Costs: []Cost{{
 			Loss: "forgets the changes made in the balancer manager", While: "`balancer-manager` is on without `BalancerPersist`",
-			Cure: "BalancerPersist On",
+			Cure: `"BalancerPersist On"`,
 			Applies: func(c *Change) (bool, error) {
 				isManager := func(s Setting) bool { return strings.Contains(s.Value, "balancer-manager") }
 				if !slices.ContainsFunc(c.Before.Named("sethandler"), isManager) {

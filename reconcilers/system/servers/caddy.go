@@ -26,7 +26,8 @@ var caddy = &Server{
 		// SO_REUSEPORT, so a connection that waits in the first one's queue is reset.
 		Costs: []Cost{{
 			// Handler.Cleanup closes each upgraded connection. stream_close_delay of newer versions only puts that off.
-			Loss: "closes proxied WebSockets", While: "a `reverse_proxy` passes `Upgrade` on", Cure: "header_up -Upgrade",
+			Loss: "closes proxied WebSockets", While: "a `reverse_proxy` passes `Upgrade` on",
+			Cure:    `"header_up -Upgrade" in each reverse_proxy, which turns WebSockets off`,
 			Applies: func(c *Change) (bool, error) { return caddyProxiesStreams(c), nil },
 		}},
 	},

@@ -18,7 +18,9 @@ var Dovecot = &Server{
 			{What: "its environment, `state_dir`, and the service anvil", Names: "import_environment import_environment:* state_dir serviceanvil*:*"},
 		},
 		// No setting saves a client that has not logged in yet, since its login process gives up without the old auth process.
-		Costs: []Cost{{Loss: "ends every session", While: "`shutdown_clients` is not `no`", Cure: "shutdown_clients = no", Applies: shutsDownClients}},
+		Costs: []Cost{{
+			Loss: "ends every session", While: "`shutdown_clients` is not `no`", Cure: `"shutdown_clients = no"`, Applies: shutsDownClients,
+		}},
 	},
 	Log: Log{Refuses: pattern.Of(`error reading configuration`), Skips: pattern.Of(`listen\(.*\) failed`)},
 	Tests: []ConfigTest{{

@@ -35,7 +35,7 @@ var haproxy = &Server{
 				return len(c.Before.Named("global:hard-stop-after global:mworker-max-reloads")) > 0, nil
 			},
 		}, {
-			Loss: "empties a stick table", While: "that table has no `peers` with this host", Cure: "stick-table ... peers SECTION",
+			Loss: "empties a stick table", While: "that table has no `peers` with this host", Cure: `"peers" in each stick-table`,
 			Applies: func(c *Change) (bool, error) { return haproxyHasUnsharedTable(c), nil },
 		}, {
 			Loss: "forgets an operator's changes", While: "a server or frontend is drained, disabled or changed at run time",

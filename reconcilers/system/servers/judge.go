@@ -78,6 +78,8 @@ type Verdict struct {
 	Need    Need
 	Setting string // the name of the setting that decides; "" if the whole file does
 	Err     error  // why the server could not be asked
+	// Names has all the settings of the file that a reload may not load.
+	Names []string
 }
 
 // Verdicts returns the verdict on each of a change's files. A file that a reload loads has none.
@@ -85,9 +87,14 @@ func (s *Server) Verdicts(c *Change) map[string]Verdict {
 	verdicts := map[string]Verdict{}
 	record := func(v Verdict, files []string) {
 		for _, file := range files {
-			if v.Need > verdicts[file].Need {
-				verdicts[file] = v
+			worst := verdicts[file]
+			if v.Names = worst.Names; v.Need > worst.Need {
+				worst = v
 			}
+			if !slices.Contains(worst.Names, v.Setting) {
+				worst.Names = append(worst.Names, v.Setting)
+			}
+			verdicts[file] = worst
 		}
 	}
 	changed := c.Changed()
@@ -189,19 +196,24 @@ func (s *Server) PriceOf(c *Change) *Price {
 	return unanswered
 }
 
-// Sentences tell a user what the action would cost, and how to make it harmless.
-func (p *Price) Sentences() string {
-	text := "A " + p.Action + " " + p.Loss
-	if p.While != "" {
-		text += " while " + strings.ReplaceAll(p.While, "`", "")
-	}
-	if p.Err != nil {
-		text += ", and golem could not ask the server: " + Cause(p.Err)
-	}
-	if p.Cure != "" {
-		text += `. Once the server runs with "` + p.Cure + `", golem needs no trigger`
+// Sentence tells a user what the action would cost.
+func (p *Price) Sentence() string {
+	text, situation := "A "+p.Action+" "+p.Loss, strings.ReplaceAll(p.While, "`", "")
+	switch {
+	case p.Err != nil:
+		return text + " if " + situation + ", and golem could not ask the server: " + Cause(p.Err) + "."
+	case situation != "":
+		return text + ", since " + situation + "."
 	}
 	return text + "."
+}
+
+// Advice returns a space and the sentence that says how to make the action harmless, or "".
+func (p *Price) Advice() string {
+	if p.Cure == "" {
+		return ""
+	}
+	return " Once the server runs with " + p.Cure + ", golem needs no trigger."
 }
 
 // Cause returns the reason why a server could not be asked, without a full stop.

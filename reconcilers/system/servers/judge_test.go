@@ -71,11 +71,11 @@ func TestAQuestionWithoutAnAnswerIsNeverHarmless(t *testing.T) {
 	if v := server.Verdicts(c)["a"]; v.Need != MayNeedStart || !errors.Is(v.Err, silence) {
 		t.Errorf("the verdict is %+v", v)
 	}
-	if got := server.PriceOf(c).Sentences(); got != "A reload forgets a ban while it has one, and golem could not ask the server: no answer." {
+	if got := server.PriceOf(c).Sentence(); got != "A reload forgets a ban if it has one, and golem could not ask the server: no answer." {
 		t.Error(got)
 	}
 	server.Load.Costs = append(server.Load.Costs, Cost{Loss: "ends a request", Cure: "wait on"})
-	if got := server.PriceOf(c).Sentences(); !strings.HasPrefix(got, `A reload ends a request. `) || !strings.Contains(got, `"wait on"`) {
+	if got := server.PriceOf(c).Sentence() + server.PriceOf(c).Advice(); !strings.HasPrefix(got, "A reload ends a request. Once the server runs with wait on") {
 		t.Errorf("a certain cost does not come first: %s", got)
 	}
 }

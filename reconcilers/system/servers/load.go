@@ -70,7 +70,7 @@ type Cost struct {
 	Loss string
 	// While follows "while", like "`process_control_timeout` is 0". It is "" if the cost always applies.
 	While string
-	// Cure is the line of the server's settings that ends the cost, or "".
+	// Cure follows "Once the server runs with", and names the setting that ends the cost. It may be "".
 	Cure string
 	// Applies reports whether the server is in that situation. It is nil if While is "". An error counts as yes.
 	Applies func(*Change) (bool, error)

@@ -29,7 +29,8 @@ var phpFPM = &Server{
 		// fpm_pctl_action_next waits for the workers until process_control_timeout is over, and then kills those that still run. New
 		// requests wait in the socket's queue meanwhile.
 		Costs: []Cost{{
-			Loss: "ends every running request", While: "`process_control_timeout` is 0", Cure: "process_control_timeout = 30s",
+			Loss: "ends every running request", While: "`process_control_timeout` is 0",
+			Cure: `"process_control_timeout = 30s" in the section [global] of php-fpm.conf`,
 			Applies: func(c *Change) (bool, error) {
 				timeout, isSet := c.Running("global:process_control_timeout")
 				return !isSet || strings.Trim(timeout.Value, `"'0smhd`) == "", nil

@@ -97,10 +97,17 @@ func extend(watch triggers.Watch, files, others []Pending) []string {
 		holdsOthers := slices.ContainsFunc(others, func(o Pending) bool { return host.Beneath(triggers.PathOf(o.Key), dir) })
 		if len(files) > maxNamedFiles && isOwnDir && !holdsOthers {
 			entry = dir
+		} else if p.isEntryOfSetting() { // the file's other settings then need no restart
+			entry = p.Key.Typed()
 		}
 		watch.On = append(watch.On, entry)
 	}
 	return watch.On
+}
+
+// isEntryOfSetting reports whether p's glyph sets only the setting that needs a start, under a key that lacks the value.
+func (p Pending) isEntryOfSetting() bool {
+	return namesSetting(p.Key, p.Setting) && strings.HasSuffix(strings.ToLower(p.Key.Parts()[1]), strings.ToLower(p.Setting))
 }
 
 // declaringGlyph returns the first service or process glyph that declares any of the units, or nil.

@@ -51,6 +51,7 @@ func priceOfBundle(root rootfs.Root) *servers.Price {
 
 // pemBlocks returns the certificates of a text, and counts its other and its damaged blocks.
 func pemBlocks(text string) (certificates []string, others int) {
+	text = strings.ReplaceAll(text, "\ufeff", "") // OpenSSL skips the mark that Windows puts before a file
 	for block, rest := pem.Decode([]byte(text)); block != nil; block, rest = pem.Decode(rest) {
 		if strings.HasSuffix(block.Type, "CERTIFICATE") {
 			certificates = append(certificates, string(block.Bytes))

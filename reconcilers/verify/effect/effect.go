@@ -169,7 +169,7 @@ func whyNotUnasked(files []Pending) string {
 		return "A reload would end the server, since its socket unit has the port."
 	}
 	if price := files[0].verdict.price; price != nil && (price.Action != reload || neededAction(files) == reload) {
-		return price.Sentences()
+		return price.Sentence()
 	}
 	return ""
 }

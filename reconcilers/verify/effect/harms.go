@@ -115,13 +115,18 @@ func unloadedFault(w *port.World, files []Pending) fault {
 		if files[i].BreaksReload {
 			f.harm += "A reload would fail, or break the server. "
 		}
-		f.harm += restartCost
+		if f.harm += restartCost; !files[i].verdict.changes(files[i].Setting) && files[i].BreaksReload {
+			f.harm += fmt.Sprintf(`. This run does not change that setting. If an earlier change waits, run "systemctl restart %s" first`, first.Unit)
+		}
 	} else if slices.ContainsFunc(files, func(p Pending) bool { return p.verdict.Need == servers.MayNeedStart }) {
 		f.harm = fmt.Sprintf("%s reads %s, and no trigger asks for a restart. %s %s. If a reload is enough, write reload_on instead",
 			first.Unit, subject, whyNotUnasked(files), restartCost)
 	} else if systemd.IsSocket(first.Unit) {
 		f.harm += ". " + socketRestartCost
 	} else if why := whyNotUnasked(files); why != "" {
+		if price := first.verdict.price; price != nil && why == price.Sentence() {
+			why += price.Advice()
+		}
 		f.harm += ". " + strings.TrimSuffix(why, ".")
 	}
 	if i := slices.IndexFunc(files, func(p Pending) bool { return p.verdict.mistake != "" }); i >= 0 {

@@ -28,7 +28,7 @@ type Need struct {
 	// Leaf is the leaf of the change. IsRemoval is true if the change is the undo of a glyph that leaves.
 	Leaf      string
 	IsRemoval bool
-	// Price has the sentences that say what the action costs a client. Only a rollback has such a need.
+	// Price is the sentence that says what the action costs a client. Only a rollback has such a need.
 	Price string
 }
 
@@ -43,7 +43,7 @@ func (p Pending) need(action string) Need {
 		n.Units = []string{p.commandSubsystem().program}
 	}
 	if price := p.verdict.price; price != nil {
-		n.Price = price.Sentences()
+		n.Price = price.Sentence()
 	}
 	return n
 }

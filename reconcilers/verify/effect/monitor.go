@@ -217,11 +217,13 @@ func (m *Monitor) newWatch(verb, unit string, open map[string]string) *watch {
 	return u
 }
 
-// untouchedEarlier returns the files that earlier runs left waiting for a reload, unless this run changed them again.
-// It omits zones, for which no reload counts.
+// untouchedEarlier returns the files that earlier runs left waiting for a load, unless this run changed them again. A setting that
+// waits for a start does so until a run changes that very setting. It omits zones, for which no reload counts.
 func (m *Monitor) untouchedEarlier() []Pending {
 	return slices.DeleteFunc(slices.Clone(m.earlier), func(p Pending) bool {
-		return p.Zone != "" || slices.ContainsFunc(m.changes, func(c change) bool { return c.path == p.Path })
+		isRewritten := slices.ContainsFunc(m.changes, func(c change) bool { return c.path == p.Path })
+		keepsSetting := p.Setting != "" && !m.verdicts[fileOfUnit{p.Unit, p.Path}].changes(p.Setting)
+		return p.Zone != "" || (isRewritten && !keepsSetting)
 	})
 }
 

@@ -37,16 +37,17 @@ func (m *Monitor) noteObjection(u *watch, lines []logLine) {
 	lines = lines[:min(len(lines), maxExaminedLines)]
 	log := servers.OfUnit(u.unit).Log
 	refusal := slices.IndexFunc(lines, func(l logLine) bool { return l.isRefusalIn(log) && !u.hasBoundSince(m.root, l) })
-	request := slices.IndexFunc(lines, logLine.asksForRestart)
+	requests := slices.DeleteFunc(slices.Clone(lines), func(l logLine) bool { return !l.asksForRestart() })
 	for _, p := range u.files {
+		request := slices.IndexFunc(requests, p.verdict.isAboutChange) // a server repeats its request for an earlier change at each reload
 		switch {
 		case refusal >= 0:
 			p = p.withObstacle("It refused the reload, and logged: " + strings.TrimSuffix(m.redact(u.unit, lines[refusal], u.keys()), "."))
 		case request >= 0:
 			p = p.withObstacle("")
-			p.Needs, p.Objection = restart, m.redact(u.unit, lines[request], u.keys())
+			p.Needs, p.Objection = restart, m.redact(u.unit, requests[request], u.keys())
 		default:
-			return
+			continue
 		}
 		m.skipped = slices.Insert(m.skipped, 0, p) // the server's own words come before the guess from unopened files
 	}

@@ -78,7 +78,7 @@ func (o *Omitted) losesProgram(h *host.Host, t *port.Turn) bool {
 
 // isOmitted reports whether the warning about an omitted trigger covers a changed file.
 func (l *timeline) isOmitted(p Pending) bool {
-	needsOwnAnswer := p.change.cause == byNewGlyph && p.isCertain()
+	needsOwnAnswer := (p.change.cause == byNewGlyph || p.Setting != "") && p.isCertain()
 	return !needsOwnAnswer && slices.ContainsFunc(l.omissions, func(o omission) bool {
 		return o.path == p.Path && (o.trigger.Unit == "" || slices.Contains(p.candidates(), o.trigger.Unit))
 	})

@@ -232,7 +232,10 @@ func (l *timeline) pendingFiles(earlier []Pending) (all []Pending) {
 		}
 		all = append(all, l.pendingOf(c, first[c.path].from, l.readersOf(c), earlier)...)
 	}
-	return append(slices.DeleteFunc(omitted, func(p Pending) bool { return slices.ContainsFunc(all, p.isSameFile) }), all...)
+	hasOwnAnswer := func(o Pending) bool {
+		return slices.ContainsFunc(all, func(p Pending) bool { return p.Path == o.Path && slices.Contains(p.units(), o.Unit) })
+	}
+	return append(slices.DeleteFunc(omitted, hasOwnAnswer), all...)
 }
 
 // pendingOf is unloadedBy without the changes that may wait, and without those that the warning of an omitted trigger covers.
@@ -246,7 +249,7 @@ func (l *timeline) unloadedBy(c change, before string, readers []reader, earlier
 	for _, r := range readers {
 		p := l.withVerdict(newPending(c, r, readers))
 		p.Loaded = before
-		if c.cause == byRemoval {
+		if p.change.cause == byRemoval {
 			p.RemovedFrom = l.Lineage
 		}
 		at := slices.IndexFunc(earlier, p.isSameFile)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -12,6 +13,8 @@ import (
 	"golem/reconcilers/host/rootfs"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/servers"
+	"golem/scrolls"
+	"golem/state"
 )
 
 // This file asks a server's description how a run's changes get into effect. The description sees all the server's settings
@@ -27,6 +30,19 @@ type verdict struct {
 	// missedEdit is true if the change repairs a hand edit that the server has not loaded. It is only set beside a price.
 	missedEdit bool
 	mistake    string // why a loader must not load the file
+	// changed has the names of all the server's settings that the run changes, in lower case. It is nil if golem cannot read those.
+	changed map[string]bool
+}
+
+// changes reports whether the run may change one of the server's settings.
+func (v verdict) changes(setting string) bool {
+	return v.changed == nil || v.changed[strings.ToLower(setting)]
+}
+
+// isAboutChange reports whether a line of the server's log may be about a setting that the run changes.
+func (v verdict) isAboutChange(line logLine) bool {
+	text := strings.ToLower(line.text)
+	return v.changed == nil || slices.ContainsFunc(slices.Collect(maps.Keys(v.changed)), func(name string) bool { return strings.Contains(text, name) })
 }
 
 // judge records the verdicts on some changes, for the services that isWanted accepts. The changes are in the order of the run.
@@ -111,6 +127,13 @@ func (l *timeline) judgeService(ctx context.Context, s *service, changes []chang
 		c.Files = append(c.Files, own.path)
 	}
 	verdicts := server.Verdicts(c)
+	var changed map[string]bool
+	if server.Load.Syntax != nil {
+		changed = map[string]bool{}
+		for _, setting := range c.Changed() {
+			changed[strings.ToLower(setting.Name)] = true
+		}
+	}
 	var price *servers.Price
 	if !l.isRun { // a run judges only new servers, which have no clients, and files whose price the plan has
 		price = server.PriceOf(c)
@@ -118,7 +141,7 @@ func (l *timeline) judgeService(ctx context.Context, s *service, changes []chang
 	for _, own := range changes {
 		key := fileOfUnit{s.ID, own.path}
 		v := l.verdicts[key]
-		v.Verdict = verdicts[own.path]
+		v.Verdict, v.changed = verdicts[own.path], changed
 		if price != nil {
 			v.price, v.missedEdit = price, !own.editedAt.IsZero() && own.editedAt.After(loadedAt())
 		}
@@ -187,6 +210,7 @@ func (l *timeline) mayBeRefused(p Pending) bool {
 func (l *timeline) withVerdict(p Pending) Pending {
 	load := servers.OfUnit(p.Unit).Load
 	p.verdict = l.verdicts[fileOfUnit{p.Unit, p.Path}]
+	p = p.blamingEdit()
 	p.diesOfReload = load.DiesUnderSocket && l.readers().hasSocket(p.Unit)
 	p.advisesRestart = load.Reach == servers.SomeFiles || p.verdict.Need == servers.MayNeedStart || p.diesOfReload
 	if p.verdict.Need >= servers.NeedsStart {
@@ -197,6 +221,38 @@ func (l *timeline) withVerdict(p Pending) Pending {
 		p.Needs = restart
 	}
 	return p
+}
+
+// blamingEdit returns p with the edit that has the setting which needs a start, if the step has several glyphs in one file.
+// If each such setting belongs to an edit that leaves the scroll, the change counts as a removal.
+func (p Pending) blamingEdit() Pending {
+	if p.change.step == nil || len(p.change.step.Glyphs) < 2 {
+		return p
+	}
+	var leaving scrolls.Key
+	for _, name := range p.verdict.Names {
+		at := slices.IndexFunc(p.change.step.Glyphs, func(part state.StepGlyph) bool { return part.Changed && namesSetting(part.Key, name) })
+		if at < 0 {
+			return p
+		}
+		part := p.change.step.Glyphs[at]
+		if part.New == nil {
+			leaving = part.Key
+			continue
+		}
+		p.Key, p.change.key, p.verdict.Setting = part.Key, part.Key, name
+		return p
+	}
+	if leaving != "" {
+		p.Key, p.change.key, p.change.cause = leaving, leaving, byRemoval
+	}
+	return p
+}
+
+// namesSetting reports whether the key of an edit has a setting's name after its path.
+func namesSetting(key scrolls.Key, name string) bool {
+	parts := key.Parts()
+	return name != "" && len(parts) > 1 && strings.Contains(strings.ToLower(parts[1]), strings.ToLower(name))
 }
 
 // hasOwnTrigger reports whether a trigger that golem has not inferred loads a file.
