@@ -145,9 +145,10 @@ func TestTheScanDeclaresDatabasesAndPostgreSQLReadsEntries(t *testing.T) {
     key      = each.key
     value    = each.value
   }
+  service "`+machine.ServerUnit("postgresql")+`" { restart_on = ["/etc/postgresql"] }
 }`)
-	m.WantsEffect = false // the entries are the test's own, and have no trigger
-	harness.Says(t, m.Apply().Stdout, "postgresql.conf, but this run does not reload it")
+	m.Apply()
+	harness.Says(t, sql("SHOW cluster_name"), "a.b")
 	harness.Says(t, sql(query), owner)
 	harness.SaysAll(t, sql("SELECT name, setting, '' FROM pg_file_settings"),
 		"listen_addresses|localhost,127.0.0.12|", "work_mem|1.5MB|", "cluster_name|a.b|", `log_line_prefix|it's #\1 |`)
