@@ -17,7 +17,7 @@ const (
 // makeAuthorities leaves the host with the one authority 0, which makes each update quick.
 const makeAuthorities = `: >/etc/ca-certificates.conf; find /etc/ssl/certs -type l -delete
 cd /root; for n in 0 1 2; do openssl req -x509 -newkey ed25519 -nodes -subj /CN=office$n -keyout key -out $n.crt; done
-sed -i '1s/^/\xef\xbb\xbf/; s/$/\r/' 2.crt # as Notepad saves it
+sed -i 's/$/\r/' 2.crt; sed '1s/^/\xef\xbb\xbf/' 2.crt >marked # as Notepad saves it
 cp 0.crt /usr/local/share/ca-certificates/; update-ca-certificates`
 
 func TestTheStoreOfAuthorities(t *testing.T) {
@@ -86,7 +86,7 @@ func testUndoneAuthority(_ *testing.T, m *machine.Machine) {
 
 func testHarmfulUpdate(t *testing.T, m *machine.Machine) {
 	m.Sh("cd /root; openssl x509 -in 1.crt -outform DER -out der; cat 1.crt key >both")
-	for source, says := range map[string]string{"der": "no certificate in PEM format", "both": "it has a key"} {
+	for source, says := range map[string]string{"der": "no certificate in PEM format", "both": "it has a key", "marked": "byte order mark"} {
 		declare(m, "", fmt.Sprintf("file %q {\n source = \"/root/%s\"\n mode = \"0600\"\n}", caFile, source))
 		if cure := refused(m, says); cure != "" {
 			t.Errorf("golem offers to load the file by:\n%s", cure)

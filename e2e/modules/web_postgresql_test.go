@@ -31,7 +31,8 @@ func TestADatabaseHasAPasswordSettingsAndDumpsThatStay(t *testing.T) {
 	declare(`start_settings = { max_connections = 33 }`, `settings = { work_mem = "much" }`, machine.OneAttempt)
 	harness.Says(t, m.ApplyFails(3), `invalid value for parameter "work_mem"`)
 	declare(`start_settings = { max_connections = 33 }`, `settings = { shared_buffers = "17MB" }`)
-	harness.SaysAll(t, m.ApplyFails(1), `"shared_buffers"`, "goes into start_settings")
+	harness.Says(t, m.Golem(1, "plan", machine.Site).Stderr, "goes into start_settings")
+	harness.SaysAll(t, m.ApplyFails(3), `"shared_buffers" only at a restart`, "nothing of it was changed")
 	if m.PID(machine.ServerUnit("postgresql")) != pid {
 		t.Error("the server was started anew")
 	}

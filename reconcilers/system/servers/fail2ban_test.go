@@ -48,7 +48,7 @@ port = smtp
 		{"an emptied option", local, "[sshd]\nignoreself =\n", Verdict{Need: NeedsStart, Setting: "ignoreself"}},
 	} {
 		change := &Change{Before: before, After: slices.Concat(before, fail2banSyntax(c.file, c.text)), Files: []string{c.file}}
-		if got := server.Verdicts(change)[c.file]; got != c.want {
+		if got := server.Verdicts(change)[c.file]; got.Need != c.want.Need || got.Setting != c.want.Setting || got.Err != nil {
 			t.Errorf("%s: got %+v, want %+v", c.name, got, c.want)
 		}
 	}

@@ -20,7 +20,8 @@ func TestPostfixNeedsAStartOnlyForAnotherValue(t *testing.T) {
 		{"a loop", main, "", "inet_interfaces = $inet_interfaces $inet_interfaces\n", interfaces},
 		{"a service's option", master, "smtp" + smtpd, "smtp" + smtpd + " -o syslog_name=x\n", Verdict{}},
 	} {
-		if got := OfUnit("postfix").VerdictOnFile(t.Context(), nil, "postfix.service", c.file, c.before, c.after); got != c.want {
+		got := OfUnit("postfix").VerdictOnFile(t.Context(), nil, "postfix.service", c.file, c.before, c.after)
+		if got.Need != c.want.Need || got.Setting != c.want.Setting || got.Err != nil {
 			t.Errorf("%s: got %+v, want %+v", c.name, got, c.want)
 		}
 	}

@@ -32,6 +32,8 @@ var authoritiesLoader = &loader{
 // mistakeInAuthority returns the reason why a file's text must not get into the bundle, or "".
 func mistakeInAuthority(text string) string {
 	switch certificates, others := pemBlocks(text); {
+	case strings.HasPrefix(text, "\ufeff-----"):
+		return "it begins with a byte order mark, so programs written in Go would skip it in the host's bundle. Save it as UTF-8 without that mark"
 	case others > 0:
 		return "it has a key or a damaged block, which update-ca-certificates would copy into the bundle that every user reads"
 	case len(certificates) == 0 && text != "":
@@ -51,7 +53,6 @@ func priceOfBundle(root rootfs.Root) *servers.Price {
 
 // pemBlocks returns the certificates of a text, and counts its other and its damaged blocks.
 func pemBlocks(text string) (certificates []string, others int) {
-	text = strings.ReplaceAll(text, "\ufeff", "") // OpenSSL skips the mark that Windows puts before a file
 	for block, rest := pem.Decode([]byte(text)); block != nil; block, rest = pem.Decode(rest) {
 		if strings.HasSuffix(block.Type, "CERTIFICATE") {
 			certificates = append(certificates, string(block.Bytes))
