@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/host/proc"
 	"golem/reconcilers/host/rootfs"
 	"golem/reconcilers/port"
 	"golem/reconcilers/system/systemd"
@@ -36,8 +37,18 @@ func (x *readerIndex) activeSockets() (sockets []string, isKnown bool) {
 
 // hasSocket reports whether a service runs under an active socket of its own name, or systemd does not say.
 func (x *readerIndex) hasSocket(unit string) bool {
+	if holdsOwnSocketsOnly(rootfs.Root(x.host.Root), unit) { // much faster than the question
+		return false
+	}
 	sockets, isKnown := x.activeSockets()
 	return !isKnown || slices.Contains(sockets, strings.TrimSuffix(unit, ".service")+".socket")
+}
+
+// holdsOwnSocketsOnly reports whether a running service certainly shares no socket with systemd.
+func holdsOwnSocketsOnly(root rootfs.Root, unit string) bool {
+	open, ofSystemd := openFiles(root, unit), processOf(root, "1").Descriptors(0)
+	isShared := func(d proc.Descriptor) bool { return strings.HasPrefix(d.Target, "socket:") && open[d.Target] != "" }
+	return len(open) > 0 && len(ofSystemd) > 0 && !slices.ContainsFunc(ofSystemd, isShared)
 }
 
 // socketsReading returns the active sockets that have a file as their own, or as a drop-in.
