@@ -141,7 +141,7 @@ func (c describedCase) wantHarmless(t *rapid.T, when string, loads []fake.Load, 
 			isUnasked, isWritten = isUnasked && slices.Equal(engines(started), engines(load.Config)), c.has("reload_on")
 		}
 		if i >= earlier && !isUnasked && !isWritten {
-			t.Fatalf("in %s, the server has had a %s that nobody asked for: %q", when, load.Verb, loads)
+			t.Fatalf("in %s, the server has had a %s that nobody asked for: %+v", when, load.Verb, loads)
 		}
 	}
 }
@@ -156,7 +156,7 @@ func (c describedCase) wantInEffect(t *rapid.T, when, version string, loads []fa
 			}
 		}
 		if l.Setting != "#" && !l.MayWait && !strings.Contains(config, c.text(i, version)) {
-			t.Fatalf("after %s, the server lacks %q: %q", when, c.text(i, version), loads)
+			t.Fatalf("after %s, the server lacks %q: %+v", when, c.text(i, version), loads)
 		}
 	}
 }
@@ -196,7 +196,7 @@ func TestLawAChangeOfADescribedServerIsInEffectOrRefusedAndNoClientPays(t *testi
 		loads := h.Loads(unit)
 		c.wantHarmless(t, "the destroy", loads, len(applied))
 		if r.Partial() || slices.ContainsFunc(loads[len(applied):], func(l fake.Load) bool { return l.Verb == "start" }) {
-			t.Fatalf("the destroy fails or restarts: %q\n%s", loads, applytest.ReportText(t, r))
+			t.Fatalf("the destroy fails or restarts: %+v\n%s", loads, applytest.ReportText(t, r))
 		}
 		for _, l := range c.Leaves {
 			staysLoaded := c.Server == "depot" && !l.MayWait && (l.Setting == "engine" || l.Setting == "port")

@@ -24,7 +24,9 @@ func TestApacheAnswersAfterEachWayBackFromAnotherMPM(t *testing.T) {
 	m := machine.InstalledServersHost(t)
 	m.Must("systemctl", "start", "apache2")
 	const other = "scroll \"other\" {\n file \"/srv/other\" { content = \"x\" }\n}\n"
-	site := func(policy, more string) string { return policy + other + "scroll \"site\" {\n" + prefork + more + "}\n" }
+	site := func(policy, more string) string {
+		return policy + other + "scroll \"site\" {\n" + prefork + more + "}\n"
+	}
 	servesWith := func(when, mpm string) {
 		t.Helper()
 		if m.Active("apache2") != "active" {

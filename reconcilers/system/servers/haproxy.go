@@ -197,7 +197,7 @@ func haproxyExchange(ctx context.Context, socket, command string) (string, error
 	if err != nil {
 		return "", err
 	}
-	defer conn.Close()
+	defer io.Closer(conn).Close()
 	deadline, _ := ctx.Deadline()
 	if err := conn.SetDeadline(deadline); err != nil {
 		return "", err

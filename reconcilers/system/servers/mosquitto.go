@@ -7,7 +7,7 @@ import (
 )
 
 //nolint:misspell // mosquitto is a package
-var mosquitto = &Server{
+var mqttBroker = &Server{
 	Name: "Mosquitto", Units: "mosquitto", Settings: "/etc/mosquitto/mosquitto.conf", Loads: pattern.Of(`^\s*(password|acl|psk)_file\s`),
 	Load: Load{
 		Unasked: Reload, Reach: SomeSettings, Syntax: lineSyntax{comments: "#", signs: " ", scopeAfter: listenerOrBridgeAfter}.read,
@@ -37,7 +37,7 @@ var mosquitto = &Server{
 	Log: Log{Refuses: pattern.Of(`error found at`), Skips: pattern.Of(`error opening (password|acl) file`)},
 }
 
-var _ = Add(mosquitto)
+var _ = Add(mqttBroker)
 
 const mosquittoAccess = "acl_file password_file psk_file allow_anonymous allow_zero_length_clientid auto_id_prefix"
 
@@ -50,7 +50,7 @@ func listenerOrBridgeAfter(scope, line string) (next string, isHeading bool) {
 }
 
 // keptAccessOptions finds the changes of access that a reload misses. It does not reset a listener's own options, and it does not
-// reach the listener that a broker without any gets at its start (listeners__start_local_only in src/mosquitto.c).
+// reach the listener that a broker without any gets at its start (listeners__start_local_only in its source).
 func keptAccessOptions(c *Change) ([]Setting, error) {
 	if len(c.After.Named("listener port bind_address")) == 0 {
 		return c.Changed().Named(mosquittoAccess), nil
