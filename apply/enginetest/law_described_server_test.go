@@ -42,11 +42,12 @@ func namesAndValues(_, text string) (all servers.Settings) {
 	return all
 }
 
-// A describedLeaf changes one file of the server, which the host has already.
+// A describedLeaf writes one file of the server.
 type describedLeaf struct {
 	Setting string // "#" for a comment
 	Trigger string // "", "reload_on" or "restart_on"; it names only this leaf's file
 	MayWait bool
+	IsNew   bool // the host lacks the file
 }
 
 type describedCase struct {
@@ -62,6 +63,7 @@ func drawDescribedCase(t *rapid.T) describedCase {
 		l := describedLeaf{Setting: from("setting", "greeting", "greeting", "port", "engine", "exotic", "#")}
 		l.Trigger = from("trigger", "", "", "reload_on", "restart_on")
 		l.MayWait = l.Trigger == "" && from("waits", "", "", "", "yes") != ""
+		l.IsNew = from("is new", "", "yes") != ""
 		c.Leaves = append(c.Leaves, l)
 	}
 	return c
@@ -78,8 +80,11 @@ func (c describedCase) boot(t *rapid.T) inferringHost {
 	h.BootTime = time.Now().Add(-time.Hour)
 	h.WriteFile(t, applytest.LibUnits+c.Server+".service", "[Service]\nType=notify\nExecStart=/fake/reads /etc/"+c.Server+".d\nExecReload=/fake/reads\n")
 	h.WriteFile(t, "/etc/"+c.Server+"/main.conf", "include /etc/"+c.Server+".d/*\n"+map[bool]string{true: "drain on\n"}[c.HasDrain])
-	for i := range c.Leaves {
-		h.WriteFile(t, c.file(i), c.text(i, "old"))
+	h.WriteFile(t, "/etc/"+c.Server+".d/other", "")
+	for i, l := range c.Leaves {
+		if !l.IsNew {
+			h.WriteFile(t, c.file(i), c.text(i, "old"))
+		}
 	}
 	h.Ctl("start", c.Server+".service")
 	return h
@@ -155,7 +160,11 @@ func (c describedCase) wantInEffect(t *rapid.T, when, version string, loads []fa
 				config = load.Config
 			}
 		}
-		if l.Setting != "#" && !l.MayWait && !strings.Contains(config, c.text(i, version)) {
+		hasVersion := strings.Contains(config, c.text(i, version))
+		if l.IsNew && version == "old" {
+			hasVersion = !strings.Contains(config, c.text(i, "new"))
+		}
+		if l.Setting != "#" && !l.MayWait && !hasVersion {
 			t.Fatalf("after %s, the server lacks %q: %+v", when, c.text(i, version), loads)
 		}
 	}
@@ -205,6 +214,11 @@ func TestLawAChangeOfADescribedServerIsInEffectOrRefusedAndNoClientPays(t *testi
 			}
 			met.destroysAnEngine = met.destroysAnEngine || (staysLoaded && l.Setting == "engine" && len(c.Leaves) > 1)
 			met.reloadsBesideAPort = met.reloadsBesideAPort || (staysLoaded && len(loads) > len(applied))
+		}
+
+		// The server still runs with the settings that only a start loads, so they hold nothing up when they come back.
+		if _, _, err := h.Planned(c.scroll(), "run"); err != nil && c.isCorrect() {
+			t.Fatalf("after the destroy, a correct scroll is refused: %v", err)
 		}
 	})
 }
