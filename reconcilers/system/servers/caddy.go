@@ -27,7 +27,7 @@ var caddy = &Server{
 		Costs: []Cost{{
 			// Handler.Cleanup closes each upgraded connection. stream_close_delay of newer versions only puts that off.
 			Loss: "closes proxied WebSockets", While: "a `reverse_proxy` passes `Upgrade` on",
-			Cure:    `"header_up -Upgrade" in each reverse_proxy, which turns WebSockets off`,
+			Cure:    `"header_up -Upgrade" in each reverse_proxy, which disables WebSockets`,
 			Applies: func(c *Change) (bool, error) { return caddyProxiesStreams(c), nil },
 		}},
 	},
