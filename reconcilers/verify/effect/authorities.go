@@ -23,7 +23,7 @@ const (
 // both, but first takes all links away. The run may have removed the tool by then.
 var authoritiesLoader = &loader{
 	argv: []string{"sh", "-ec", "command -v update-ca-certificates || exit 0; " +
-		"find /etc/ssl/certs/ -xtype l -delete; update-ca-certificates; openssl rehash /etc/ssl/certs"},
+		"find /etc/ssl/certs/ -xtype l -lname '" + caDir + "/*' -delete; update-ca-certificates; openssl rehash /etc/ssl/certs"},
 	dir:       caDir,
 	mistakeIn: mistakeInAuthority,
 	price:     priceOfBundle,
