@@ -125,7 +125,8 @@ func caddyServesHTTP3(all Settings) bool {
 	for i, s := range all {
 		if s.Name == "servers" {
 			omits := slices.ContainsFunc(caddyBlockOf(all, i), omitsHTTP3)
-			isOff, hasException = isOff || (omits && s.Value == ""), hasException || !omits
+			isOff = isOff || (omits && s.Value == "")
+			hasException = hasException || !omits
 		}
 	}
 	return (!isOff || hasException) && slices.ContainsFunc(all, caddyAsksForHTTPS)

@@ -327,7 +327,8 @@ func haproxyHasChangedProxies(c *Change, ask haproxyConsole) (bool, error) {
 	}
 	for name, s := range before {
 		_, stays := after[name]
-		if isDeleted := isComplete && stays && !running[name]; isDeleted && c.IsLoaded(s.File) && !haproxyIsDisabled(c.Before, s.Scope) {
+		isDeleted := isComplete && stays && !running[name]
+		if isDeleted && c.IsLoaded(s.File) && !haproxyIsDisabled(c.Before, s.Scope) {
 			return true, nil
 		}
 	}

@@ -78,7 +78,7 @@ func withoutTrailing(line, marks string) string {
 			quote = 0
 		case quote == 0 && (r == '"' || r == '\''):
 			quote = r
-		case quote == 0 && strings.ContainsRune(marks, r) && (previous == ' ' || previous == '\t'):
+		case quote == 0 && strings.ContainsRune(marks, r) && strings.ContainsRune(" \t", previous):
 			return line[:i]
 		}
 		previous = r

@@ -326,7 +326,9 @@ var unboundBuiltInRecord = pattern.Of(`^\S+ 10800 IN (NS|PTR|SOA) localhost\.( |
 func unboundRecord(view string, words []string) unboundFact {
 	f, rest := unboundFact{view: view, name: unboundName(words[0])}, words[1:]
 	for len(rest) > 0 && f.kind == "" {
-		if word := strings.ToUpper(rest[0]); word != "IN" && word != "CH" && (word[0] < '0' || word[0] > '9') {
+		word := strings.ToUpper(rest[0])
+		isClass, isTTL := word == "IN" || word == "CH", '0' <= word[0] && word[0] <= '9'
+		if !isClass && !isTTL {
 			f.kind = word
 		}
 		rest = rest[1:]

@@ -123,8 +123,9 @@ func (l *timeline) unaskedAction(p Pending) string {
 	case action == restart, p.Needs == reload && !p.advisesRestart:
 		return action
 	}
-	// Nothing refuses this change, so a reload loads at least the file's other settings.
-	if p.Setting != "" && !p.BreaksReload && !p.advisesRestart && !l.mayBeRefused(p) {
+	// One setting waits for a restart. If the plan goes ahead all the same, a reload loads the file's other settings.
+	reloadLoadsTheRest := p.Setting != "" && !p.BreaksReload && !p.advisesRestart
+	if reloadLoadsTheRest && !l.mayBeRefused(p) {
 		return action
 	}
 	return ""
