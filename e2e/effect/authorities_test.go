@@ -62,9 +62,7 @@ func testUnaskedAuthority(t *testing.T, m *machine.Machine) {
 	trusts(m, "2")
 	ask(m, 0, "report", "rollback", "--auto-approve").warns()
 	trusts(m, "1")
-	m.Sh("ln -s /mnt/unmounted/other.pem /etc/ssl/certs/other.pem")
 	ask(m, 0, "report", machine.DestroySite...).warns()
-	m.Sh("rm /etc/ssl/certs/other.pem") // fails if the destroy has deleted somebody else's link
 	m.Write("/run/done", "")
 	if err := client.Wait(); err != nil {
 		t.Errorf("a client has lost its authority: %v\n%s", err, client.Stderr)

@@ -21,9 +21,10 @@ const (
 
 // The tool alone neither removes the links of a deleted authority, nor renews the hash of a replaced one. Its option --fresh does
 // both, but first takes all links away. The run may have removed the tool by then.
+// Each dangling link goes, as in the tool itself, because openssl rehash fails on any such link.
 var authoritiesLoader = &loader{
 	argv: []string{"sh", "-ec", "command -v update-ca-certificates || exit 0; " +
-		"find /etc/ssl/certs/ -xtype l -lname '" + caDir + "/*' -delete; update-ca-certificates; openssl rehash /etc/ssl/certs"},
+		"find /etc/ssl/certs/ -xtype l -delete; update-ca-certificates; openssl rehash /etc/ssl/certs"},
 	dir:       caDir,
 	mistakeIn: mistakeInAuthority,
 	price:     priceOfBundle,
